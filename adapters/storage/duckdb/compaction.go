@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
-	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -20,12 +21,12 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 	if err != nil {
 		return false
 	}
-	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.hasWork(r, false))
+	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.hasWork(r, plan.Background))
 }
 
-// hasWork reports whether there is a step of compaction to do.
-func (s *Store) hasWork(r *replica, all bool) bool {
-	return r.needsReopening() || r.untidy.Load() || !s.planCompaction(r, all).isEmpty() || !s.planSeal(r, all).isEmpty()
+// hasWork reports whether there is a step of maintenance to do.
+func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
+	return r.untidy.Load() || plan.Next(s.stateOf(r), mode).Kind != plan.Rest
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale, and warms the
@@ -48,52 +49,65 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if r.warming.isDue() {
 		s.warmRecent(running, r)
 	}
-	if !all && r.isPinned() {
+	mode := plan.Background
+	if all {
+		mode = plan.Requested
+	} else if r.isPinned() {
 		return false, nil
 	}
-	worked, errTidy := false, s.tidyIfNeeded(running, r) // It may need the disk space that this step frees.
-	// Expired days leave the head first, and on a full disk its free blocks do. Runs that are sealed need no
-	// compaction.
-	if plan := s.planCompaction(r, all); len(plan.expired) == 0 && !plan.release {
-		worked, err = s.sealStep(running, r, all)
-	}
-	if !worked {
-		err = s.compactHead(running, r, all)
-	}
-	if err = cmp.Or(err, errTidy); err != nil {
+	errTidy := s.tidyIfNeeded(running, r) // It may need the disk space that this step frees.
+	if err := cmp.Or(s.takeStep(running, r, mode), errTidy); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
-	return s.hasWork(r, all), nil
+	return s.hasWork(r, mode), nil
 }
 
-// compactHead does the next step within the head, under the flush lock.
-func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
+// takeStep executes the next step. Those that write plan it again under the flush lock. The caller holds r.sealing.
+func (s *Store) takeStep(ctx context.Context, r *replica, mode plan.Mode) (err error) {
+	untilClosed, stop := untilEnded(ctx, []*replica{r})
+	defer stop()
+	switch step := plan.Next(s.stateOf(r), mode); step.Kind {
+	case plan.Scrub:
+		return s.scrubFile(untilClosed, r, step.File.File)
+	case plan.Seal:
+		return s.seal(untilClosed, r, mode)
+	case plan.Review:
+		err = s.reviewFile(untilClosed, r, step.File)
+	case plan.RewriteSealed:
+		err = s.seal(untilClosed, r, mode)
+	default: // Even plan.Rest waits for the lock, since it is also the plan at the end of a running flush.
+		return s.changeHead(ctx, r, mode)
+	}
+	if err != nil && untilClosed.Err() == nil {
+		r.rewriteFailedAt.Store(time.Now().UnixNano())
+	}
+	return err
+}
+
+// changeHead executes the next step if it concerns only the head.
+func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) error {
 	r.flush.Lock()
 	defer r.flush.Unlock()
 	if r.retired {
 		return errClosedShard(r.id)
 	}
-	if !r.needsReopening() && s.planCompaction(r, all).isEmpty() {
+	if plan.Next(s.stateOf(r), mode).Kind == plan.Rest {
 		return nil
 	}
-	step := func(ctx context.Context, c *engine.Conn) error {
-		switch plan := s.planCompaction(r, all); { // Reopening the file or finding a bad block changes the plan.
-		case plan.isEmpty():
-			return nil
-		case plan.rewrite:
-			return s.rewriteFile(ctx, c, r, plan)
-		case plan.release:
+	run := func(ctx context.Context, c *engine.Conn) error {
+		state := s.stateOf(r) // Reopening the file or finding a bad block changes it.
+		switch step := plan.Next(state, mode); step.Kind {
+		case plan.RewriteHead:
+			return s.rewriteFile(ctx, c, r, step)
+		case plan.PunchHoles:
 			return s.releaseInPlace(ctx, c, r)
+		case plan.Expire, plan.Compact:
+			return s.compactInPlace(ctx, c, r, step, state.Cutoffs)
 		default:
-			if r.lastWriteFailed { // Dropping a window reads no samples, but the bad block may hold their keys.
-				for i := range plan.expired {
-					plan.expired[i].Except = r.damage.Load().spans()
-				}
-			}
-			return s.compactInPlace(ctx, c, r, plan)
+			return nil
 		}
 	}
-	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
+	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: run}); err != nil {
 		return err
 	}
 	s.releaseDescriptors(ctx, r)
@@ -101,77 +115,34 @@ func (s *Store) compactHead(ctx context.Context, r *replica, all bool) error {
 	return nil
 }
 
-// compactionPlan describes one compaction step.
-type compactionPlan struct {
-	compactions [][]shardfile.Run
-	expired     []shardfile.Expiry
-	cutoffs     []int64 // by metric: the cut-offs that expired is based on
-	rewrite     bool    // copy the whole file, compacting during the copy
-	release     bool    // see releaseInPlace
-}
-
-func (c compactionPlan) isEmpty() bool {
-	return len(c.compactions) == 0 && len(c.expired) == 0 && !c.rewrite && !c.release
-}
-
-// planCompaction returns the next step. Expired days are dropped first, since they need no compaction. The file is
-// rewritten either last, since compaction frees most of its space, or during compaction; see shouldCompactByRewrite.
-func (s *Store) planCompaction(r *replica, all bool) compactionPlan {
-	runs := r.runList()
-	if r.hasFailedFlush(runs) {
-		return compactionPlan{}
+// stateOf returns what the planner needs to know of r. It does not block.
+func (s *Store) stateOf(r *replica) plan.State {
+	state := plan.State{
+		Options: plan.Options{
+			Format: s.options.format(), MaySeal: s.options.Features.Enabled(cluster.SealedFiles),
+			SealBytes: s.options.SealBytes, RewriteFreeBytesMin: r.rewriteFrom,
+		},
+		Now: s.options.now(), Runs: r.runList(), Durable: int64(r.table.Durable()), Cutoffs: r.durableCutoffs(),
+		Head: plan.Head{
+			Space: *r.space.Load(), Format: r.fileFormat(), NeedsReopening: r.needsReopening(),
+			IsDamaged: r.damage.Load() != nil, DamagedWindows: r.damage.Load().spans(),
+			IsReleased: r.released.Load(), PunchedBytes: r.punched.Load(),
+			SinceRewrite: time.Since(time.Unix(0, r.rewrittenAt.Load())),
+		},
+		Disk:               plan.Disk{FreeBytes: s.freeBytes(), ReserveBytes: s.options.DiskFreeBytesMin},
+		SinceRewriteFailed: time.Since(time.Unix(0, r.rewriteFailedAt.Load())),
 	}
-	if expired, cutoffs := r.expiries(shardfile.HeadRuns(runs)); len(expired) > 0 {
-		return compactionPlan{expired: expired, cutoffs: cutoffs}
+	if expired := r.expired.Load(); expired != nil {
+		state.Expired = *expired
 	}
-	if plan := s.planRelease(r); !plan.isEmpty() {
-		return plan
+	files, version := shardfile.BySealedFile(state.Runs), versionOf(state.Cutoffs)
+	toScrub := s.dueForScrub(r, files)
+	for _, f := range files {
+		known, isCurrent := r.reviews.of(f, version)
+		state.Sealed = append(state.Sealed,
+			plan.SealedFile{FileRuns: f, Remains: known.Remains, NeedsReview: !isCurrent, NeedsScrub: f.File == toScrub})
 	}
-	if s.isConverting(r) && !s.planSeal(r, all).isEmpty() {
-		return compactionPlan{release: r.wantsHoles()}
-	}
-	intact := shardfile.RunsOutside(runs, r.damage.Load().spans())
-	compactions := shardfile.ChooseCompactions(intact, max(r.fileFormat(), s.options.format()), all)
-	switch {
-	case len(compactions) == 0:
-		return compactionPlan{rewrite: r.wantsRewrite(all, s.spareBytes(r)) && s.canCopy(r)}
-	case r.shouldCompactByRewrite(compactions, all, s.spareBytes(r)) && s.canCopy(r):
-		return compactionPlan{compactions: compactions, rewrite: true}
-	}
-	return compactionPlan{compactions: shardfile.FirstStep(compactions)}
-}
-
-// hasFailedFlush reports whether a flush failed after its commit. Readers ignore its runs, and would ignore any run
-// compacted with them.
-func (r *replica) hasFailedFlush(runs []shardfile.Run) bool {
-	durable := int64(r.table.Durable())
-	return slices.ContainsFunc(runs, func(x shardfile.Run) bool { return x.Gen > durable })
-}
-
-// expiries returns the days before cut-offs that can be dropped from runs of the head.
-func (r *replica) expiries(runs []shardfile.Run) (expired []shardfile.Expiry, cutoffs []int64) {
-	cutoffs = r.durableCutoffs()
-	oldest := int64(math.MaxInt64)
-	for _, x := range runs {
-		oldest = min(oldest, shardfile.FloorTo(x.From, shardfile.DayMicros)+shardfile.DayMicros)
-	}
-	var done []int64
-	if d := r.expired.Load(); d != nil {
-		done = *d
-	}
-	by := map[int64][]int64{}
-	for id, cutoff := range cutoffs {
-		if cutoff >= oldest && (id >= len(done) || cutoff > done[id]) {
-			by[cutoff] = append(by[cutoff], int64(id))
-		}
-	}
-	for cutoff, metrics := range by {
-		if len(metrics) == len(cutoffs) {
-			metrics = nil
-		}
-		expired = append(expired, shardfile.Expiry{Metrics: metrics, Cutoff: cutoff})
-	}
-	return expired, cutoffs
+	return state
 }
 
 // expiredCutoffs returns the cut-offs by metric. All rows of a metric without series are deleted or expired, so it gets
@@ -199,20 +170,47 @@ func (r *replica) expiredCutoffs() []int64 {
 	return cutoffs
 }
 
-// compactInPlace executes a plan within the file.
-func (s *Store) compactInPlace(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
+// compactInPlace executes a step within the file.
+func (s *Store) compactInPlace(
+	ctx context.Context, c *engine.Conn, r *replica, step plan.Step, cutoffs shardfile.Cutoffs,
+) error {
+	if r.lastWriteFailed { // Dropping a window reads no samples, but the bad block may hold their keys.
+		for i := range step.Expired {
+			step.Expired[i].Except = r.damage.Load().spans()
+		}
+	}
 	dropped := int64(0)
 	err := s.commit(ctx, c, r, func() (done change, err error) {
 		done.effect = rearranges
-		done.runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, plan.compactions, plan.expired)
+		done.runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, step.Compactions, step.Expired)
 		return done, err
 	})
 	if err != nil {
 		return err
 	}
-	if plan.cutoffs != nil {
-		r.expired.Store(&plan.cutoffs)
+	if step.Kind == plan.Expire {
+		r.expired.Store(&cutoffs)
 	}
-	s.totals.add(plan, dropped)
+	s.totals.add(step, dropped)
 	return nil
+}
+
+// durableCutoffs returns the days before which samples may be dropped. It returns none while the cut-offs are not
+// durable: after a crash the log is replayed from the file's index, where those samples still counted.
+func (r *replica) durableCutoffs() shardfile.Cutoffs {
+	isCurrent := func() bool {
+		durable := r.retention.Load()
+		return durable != nil && *durable == string(r.table.Retention().Encode())
+	}
+	if !isCurrent() {
+		return nil
+	}
+	cutoffs := r.expiredCutoffs()
+	for id, cutoff := range cutoffs {
+		cutoffs[id] = shardfile.FloorTo(cutoff, shardfile.DayMicros)
+	}
+	if !isCurrent() { // The state machine has changed them meanwhile.
+		return nil
+	}
+	return cutoffs
 }

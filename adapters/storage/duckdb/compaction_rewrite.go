@@ -7,35 +7,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-const (
-	// A file is rewritten when at least rewriteFreeMin percent and rewriteFreeBytesMin bytes of it are free. DuckDB
-	// reuses free blocks, but returns only those at the end of the file to the file system.
-	rewriteFreeMin      = 30
-	rewriteFreeBytesMin = 256 << 10
-	// rewriteInterval is the minimum time between two rewrites of a file, since later flushes would reuse the free
-	// blocks.
-	rewriteInterval = 10 * time.Minute
-	// swapWait bounds the wait for statements on the old file before it is replaced. New statements are not held up
-	// meanwhile.
-	swapWait = 10 * time.Second
-)
-
-// space is the size of a file and the unused part of it.
-type space struct {
-	bytes, free int64
-	deleted     int64 // the part of the blocks in use that Measure found to hold deleted rows
-	rewritten   bool  // since the last flush: another rewrite would free nothing
-	busy        bool  // statements kept that rewrite from replacing the file
-}
-
-func (s space) used() int64 { return s.bytes - s.free }
-
-func (s space) isWasteful(freeBytesMin int64) bool {
-	return !s.rewritten && s.free >= freeBytesMin && s.free*100 >= s.bytes*rewriteFreeMin
-}
+// swapWait bounds the wait for statements on the old file before it is replaced. New statements are not held up
+// meanwhile.
+const swapWait = 10 * time.Second
 
 // measure updates the replica's space.
 func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
@@ -45,10 +23,10 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 	err := c.Query(ctx, text, []any{r.catalog}, func(chunk engine.DataChunk) error {
 		if chunk.Rows() > 0 {
 			block := chunk.Int64s(0)[0]
-			now := space{bytes: block * chunk.Int64s(1)[0], free: block * chunk.Int64s(2)[0]}
+			now := plan.Space{Bytes: block * chunk.Int64s(1)[0], Free: block * chunk.Int64s(2)[0]}
 			if before := r.space.Load(); before != nil {
-				freed := max(before.used()-now.used(), 0)
-				now.deleted = max(before.deleted-freed, 0)
+				freed := max(before.Used()-now.Used(), 0)
+				now.Deleted = max(before.Deleted-freed, 0)
 			}
 			r.space.Store(&now)
 		}
@@ -60,49 +38,11 @@ func (r *replica) measure(ctx context.Context, c *engine.Conn) error {
 	return nil
 }
 
-// wantsRewrite reports whether a rewrite would release enough disk space. all ignores the time of the last one.
-func (r *replica) wantsRewrite(all bool, spareBytes int64) bool {
-	s := r.space.Load()
-	return s != nil && s.isWasteful(r.rewriteFrom+spareBytes) && r.mayRewrite(all)
-}
-
-// spareBytes returns the free space that is tolerated in the head of r: that of one seal, which flushes fill again.
-func (s *Store) spareBytes(r *replica) int64 {
-	if r.fileFormat() < shardfile.FormatSealed {
-		return 0
-	}
-	return 2 * s.options.SealBytes
-}
-
-func (r *replica) mayRewrite(all bool) bool {
-	return all || time.Since(time.Unix(0, r.rewrittenAt.Load())) >= rewriteInterval
-}
-
-// copiedRowsMax bounds the rows of a file that is compacted by rewriting it, since that blocks the shard's flush.
-const copiedRowsMax = 1 << 25
-
-// shouldCompactByRewrite reports whether compacting in place would free so much of the file that it would have to be
-// rewritten afterwards. In that case both are done at once. The runs' fraction of the bytes is estimated from their
-// fraction of the rows.
-func (r *replica) shouldCompactByRewrite(compactions [][]shardfile.Run, all bool, spareBytes int64) bool {
-	s := r.space.Load()
-	if s == nil || s.rewritten || !r.mayRewrite(all) {
-		return false
-	}
-	rows, compacted := shardfile.RowsOf(r.headRuns()), int64(0)
-	for _, m := range compactions {
-		compacted += shardfile.RowsOf(m)
-	}
-	freed := int64(float64(s.bytes-s.free) * float64(compacted) / float64(rows))
-	after := space{bytes: s.bytes + freed, free: s.free + freed}
-	return rows <= copiedRowsMax && after.isWasteful(r.rewriteFrom+spareBytes)
-}
-
 // rewriteFile copies the file to the next generation, compacting runs as it goes, and attaches the copy under the same
 // SQL name. The caller holds the flush lock. A crash leaves the old file valid before the pointer is replaced and the
 // new one afterwards; both have the same content. If statements on the old file do not finish in time, the old file is
 // kept.
-func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, plan compactionPlan) error {
+func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, step plan.Step) error {
 	r.rewrittenAt.Store(time.Now().UnixNano())
 	before := r.space.Load()
 	f := s.folder(r.id)
@@ -111,7 +51,7 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	err = s.newFile(ctx, c, r.id, next, func(catalog string) error {
-		return shardfile.Copy(ctx, c, r.catalog, catalog, plan.compactions)
+		return shardfile.Copy(ctx, c, r.catalog, catalog, step.Compactions)
 	})
 	if err != nil {
 		return fmt.Errorf("rewrite: %w", err)
@@ -120,8 +60,8 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 	defer cancel()
 	if !tryUntil(wait, func() bool { return r.guard.tryBegin(r.file.TryLock) }) {
 		kept := *before
-		kept.rewritten = true // Do not retry before the next flush.
-		kept.busy = true
+		kept.Rewritten = true // Do not retry before the next flush.
+		kept.Busy = true
 		r.space.Store(&kept)
 		return lockedfs.Remove(f.File(next))
 	}
@@ -131,9 +71,9 @@ func (s *Store) rewriteFile(ctx context.Context, c *engine.Conn, r *replica, pla
 		return fmt.Errorf("rewrite: %w", err)
 	}
 	s.totals.rewrites.Add(1)
-	s.totals.add(plan, 0)
-	if after := r.space.Load(); after.bytes < before.bytes {
-		s.totals.freed.Add(uint64(before.bytes - after.bytes))
+	s.totals.add(step, 0)
+	if after := r.space.Load(); after.Bytes < before.Bytes {
+		s.totals.freed.Add(uint64(before.Bytes - after.Bytes))
 	}
 	return nil
 }
@@ -160,8 +100,8 @@ func (s *Store) swap(ctx context.Context, c *engine.Conn, r *replica, next uint6
 		return err
 	}
 	measured := *r.space.Load()
-	measured.rewritten = true
-	measured.deleted = 0
+	measured.Rewritten = true
+	measured.Deleted = 0
 	r.space.Store(&measured)
 	r.released.Store(true)
 	r.punched.Store(0)

@@ -3,6 +3,7 @@ package duckdb
 import (
 	"sync/atomic"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
@@ -34,10 +35,10 @@ func (t *compactionCounters) addSeal(inputs, outputs []shardfile.Run) {
 	t.expired.Add(uint64(max(0, shardfile.RowsOf(inputs)-written)))
 }
 
-func (t *compactionCounters) add(done compactionPlan, dropped int64) {
+func (t *compactionCounters) add(done plan.Step, dropped int64) {
 	t.expired.Add(uint64(dropped))
-	t.compactions.Add(uint64(len(done.compactions)))
-	for _, runs := range done.compactions {
+	t.compactions.Add(uint64(len(done.Compactions)))
+	for _, runs := range done.Compactions {
 		for _, r := range runs {
 			t.rows.Add(uint64(r.Rows))
 		}

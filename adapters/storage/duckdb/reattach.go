@@ -34,7 +34,7 @@ func (s *Store) wantsReattach(r *replica) bool {
 	if r.retired || r.needsReopening() || r.corruption.Load() != nil {
 		return false
 	}
-	used := r.space.Load().used()
+	used := r.space.Load().Used()
 	// A file shrinks by a seal, which has read all that it removes.
 	hasChanged := max(used-r.attachment.usedBytes, r.attachment.usedBytes-used) >= s.options.reattachFrom
 	isOld := s.options.now()-r.attachment.triedAt >= reattachInterval.Microseconds()
@@ -98,7 +98,7 @@ func (s *Store) reattach(ctx context.Context, c *engine.Conn, r *replica) error 
 		r.invalid.Store(true)
 		return err
 	}
-	r.attachment.usedBytes = r.space.Load().used()
+	r.attachment.usedBytes = r.space.Load().Used()
 	return nil
 }
 

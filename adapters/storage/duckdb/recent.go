@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -110,10 +111,6 @@ func (s *Store) extendRecent(
 
 // startOfLast estimates the time from which the file's chunks add up to the given size.
 func (r *replica) startOfLast(bytes int64) int64 {
-	each := r.headSampleBytes(r.headRuns())
+	each := plan.SampleBytes(int64(r.usedBytes()), r.headRuns())
 	return r.Extent().StartOfLast(float64(bytes) / each)
 }
-
-// sampleBytesMax is roughly the largest size of an encoded sample. Small files appear to use more, because of empty
-// blocks.
-const sampleBytesMax = 16

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
@@ -61,7 +62,7 @@ func (r *replica) startOfWarm(bytes int64) int64 {
 	for _, file := range shardfile.BySealedFile(runs) {
 		stored += file.File.Weight
 	}
-	sampleBytes := min(sampleBytesMax, float64(stored+1)/float64(shardfile.RowsOf(runs)+1))
+	sampleBytes := plan.SampleBytes(stored, runs)
 	from := max(r.Extent().StartOfLast(float64(bytes)/sampleBytes), math.MinInt64+1)
 	return max(from, r.Extent().NewestSealedBy(from-1)+1)
 }

@@ -85,7 +85,7 @@ func (s *Store) attachRestored(ctx context.Context, c *engine.Conn, r *replica) 
 		return err
 	}
 	// DuckDB writes full row groups before the commit.
-	if err := f.ReleaseEnd(r.generation, r.space.Load().bytes); err != nil {
+	if err := f.ReleaseEnd(r.generation, r.space.Load().Bytes); err != nil {
 		return err
 	}
 	if err := f.Activate(r.generation); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -30,7 +31,7 @@ type replica struct {
 	recent      atomic.Pointer[cache.Recent]    // see loadRecent
 	warming     warming                         // see warmRecent
 	rewriteFrom int64                           // Options.rewriteFrom
-	space       atomic.Pointer[space]           // used by the file, as of the newest checkpoint
+	space       atomic.Pointer[plan.Space]      // used by the file, as of the newest checkpoint
 	measuring   *sync.RWMutex                   // Store.measuring
 	rewrittenAt atomic.Int64                    // time of the last rewrite of the file, in ns since 1970
 	guard       readGuard                       // lets readers detect removed rows
@@ -73,11 +74,11 @@ type replica struct {
 		memtable.Usage
 		over bool // the replica was closed or replaced
 	}
-	flush           sync.Mutex              // held during a flush or compaction, and while the replica is replaced
-	retired         bool                    // the replica was closed or replaced; guarded by flush
-	lastWriteFailed bool                    // guarded by flush
-	attachment      attachment              // guarded by flush
-	expired         atomic.Pointer[[]int64] // by metric: the cut-off up to which days were dropped; guarded by flush
+	flush           sync.Mutex                        // held during a flush or compaction, and while the replica is replaced
+	retired         bool                              // the replica was closed or replaced; guarded by flush
+	lastWriteFailed bool                              // guarded by flush
+	attachment      attachment                        // guarded by flush
+	expired         atomic.Pointer[shardfile.Cutoffs] // by metric: the cut-off up to which days were dropped; guarded by flush
 	mu              struct {
 		sync.Mutex
 		cut     *outbound.AppliedState // the newest cut that is not durable yet, or nil

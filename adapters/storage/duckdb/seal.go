@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -25,39 +26,17 @@ const (
 // errSealOutdated means that a flush has removed samples from the inputs of a seal.
 var errSealOutdated = errors.New("the runs have changed since they were read")
 
-// sealStep does the next step that concerns sealed files, and reports whether there was one. It holds the flush lock
-// only to commit. The caller holds r.sealing.
-func (s *Store) sealStep(ctx context.Context, r *replica, all bool) (worked bool, err error) {
-	ctx, stop := untilEnded(ctx, []*replica{r})
-	defer stop()
-	plan := s.planSeal(r, all)
-	switch {
-	case plan.isEmpty():
-		return false, nil
-	case plan.scrub != nil:
-		return true, s.scrubFile(ctx, r, plan.scrub)
-	case plan.review != nil:
-		err = s.reviewFile(ctx, r, *plan.review)
-	default:
-		err = s.seal(ctx, r, all)
-	}
-	if err != nil && ctx.Err() == nil && (plan.review != nil || plan.inputs[0].File != nil) {
-		r.rewriteFailedAt.Store(time.Now().UnixNano())
-	}
-	return true, err
-}
-
 // seal replaces the runs of the next plan by new sealed files.
-func (s *Store) seal(ctx context.Context, r *replica, all bool) error {
+func (s *Store) seal(ctx context.Context, r *replica, mode plan.Mode) error {
 	blocksFlush := r.sealConflicts >= sealConflictsMax
 	r.flush.Lock() // A flush publishes its runs before they are durable.
-	job := s.newSealJob(r, all)
+	job := s.newSealJob(r, mode)
 	if !blocksFlush {
 		r.flush.Unlock()
 	}
 	err := job.write(ctx)
 	if !blocksFlush {
-		if err == nil && !all {
+		if err == nil && mode == plan.Background {
 			wait, cancel := context.WithTimeout(ctx, sealPinWait)
 			tryUntil(wait, func() bool { return !r.isPinned() })
 			cancel()
@@ -96,10 +75,10 @@ type sealJob struct {
 }
 
 // newSealJob plans a job, which may have no inputs. The caller holds the flush lock.
-func (s *Store) newSealJob(r *replica, all bool) *sealJob {
+func (s *Store) newSealJob(r *replica, mode plan.Mode) *sealJob {
 	j := &sealJob{store: s, replica: r, runs: r.runList(), format: r.fileFormat(), opened: r.openings.Load()}
 	if !r.retired {
-		j.inputs = s.planSeal(r, all).inputs
+		j.inputs = plan.Next(s.stateOf(r), mode).Inputs
 	}
 	j.cutoffs = r.durableCutoffs()
 	return j
@@ -237,7 +216,7 @@ func (j *sealJob) explain(ctx context.Context, err error) error {
 		for _, f := range shardfile.BySealedFile(j.inputs) {
 			if _, isBad := r.badFiles.get(f.File); isBad {
 				v, _ := r.reviews.of(f, versionOf(j.cutoffs))
-				v.hasFailed, v.hasDeleted = true, r.reviews.last(f.File).hasDeleted
+				v.HasFailed, v.HasDeleted = true, r.reviews.last(f.File).HasDeleted
 				r.reviews.set(f.File, v, r.runList())
 			}
 		}

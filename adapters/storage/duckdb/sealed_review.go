@@ -9,37 +9,17 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// review is how much of a sealed file is still needed, as of its masks and the cut-offs.
+// review is what remains of a sealed file, as of its masks and the cut-offs.
 type review struct {
-	version    uint64 // see reviews.of
-	live       int64  // the weight of what is neither masked nor expired
-	hasDeleted bool   // a mask hides samples of users' metrics
-	hasFailed  bool   // it could not be weighed or rewritten, because it is damaged
-}
-
-// liveBytes estimates the size of a rewritten file.
-func (v review) liveBytes(f *shardfile.Sealed) int64 {
-	return int64(float64(f.Bytes) * float64(v.live) / float64(max(1, f.Weight, v.live)))
-}
-
-// wantsRewrite reports whether a file is rewritten. Deleted samples leave the disk promptly. Replaced and expired ones
-// wait until there are many, unless all is set.
-func (v review) wantsRewrite(f shardfile.FileRuns, all bool) bool {
-	hasManyMasks := slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool { return len(r.Masks) > masksMax })
-	isWasteful := (f.File.Weight-v.live)*100 >= f.File.Weight*deadPercentMin
-	return hasManyMasks || isWasteful || (v.hasDeleted && (all || hasDeletions(f)))
-}
-
-func hasDeletions(f shardfile.FileRuns) bool {
-	return slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool {
-		return slices.ContainsFunc(r.Masks, func(m *shardfile.Mask) bool { return m.Deletes })
-	})
+	plan.Remains
+	version uint64 // see reviews.of
 }
 
 // cutoffsVersion identifies the cut-offs of a shard's metrics.
@@ -83,7 +63,7 @@ func (r *reviews) of(f shardfile.FileRuns, cutoffs cutoffsVersion) (_ review, is
 	if found && known.version == version {
 		return known, true
 	}
-	return review{version: version, live: f.File.Weight}, isWhole
+	return review{version: version, Remains: plan.Remains{Live: f.File.Weight}}, isWhole
 }
 
 // last returns the last review of a file, whatever has changed since.
@@ -93,7 +73,7 @@ func (r *reviews) last(f *shardfile.Sealed) review {
 	if known, found := r.files[f.SealedFile]; found {
 		return known
 	}
-	return review{live: f.Weight}
+	return review{Remains: plan.Remains{Live: f.Weight}}
 }
 
 // set records a review, and forgets those of files that runs no longer have.
@@ -115,11 +95,11 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 	cutoffs := r.durableCutoffs()
 	v, _ := r.reviews.of(f, versionOf(cutoffs))
 	source := s.sourceOf(r, f.Runs)
-	v.live = 0
+	v.Live = 0
 	masked := int64(0) // samples of users' metrics
 	err := source.EachLiveDay(ctx, func(_ *shardfile.Run, t, all shardfile.DayTotal) {
 		if int64(t.Day.Start()) >= cutoffs.Of(t.Metric) {
-			v.live += t.Bytes
+			v.Live += t.Bytes
 		}
 		if r.isOfUsers(t.Metric) {
 			masked += all.Samples - t.Samples
@@ -128,9 +108,9 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 	s.forgetSealed(ctx, func(catalog string) bool { // Only queries are likely to read a file again soon.
 		return catalog == f.File.Catalog(r.id) && s.heldSession().attached.users[catalog] == 0
 	})
-	v.hasDeleted = masked > 0
+	v.HasDeleted = masked > 0
 	if errors.Is(err, errBadSealed) { // It is reported. A rewrite may not need the damaged part.
-		v.live, v.hasDeleted, err = f.File.Weight, true, nil
+		v.Live, v.HasDeleted, err = f.File.Weight, true, nil
 	}
 	if err == nil {
 		r.reviews.set(f.File, v, r.runList())
@@ -140,13 +120,15 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 
 // eraseBacklog returns the size of the sealed files that may still hold deleted samples.
 func (r *replica) eraseBacklog(files []shardfile.FileRuns) (bytes int64) {
-	files = slices.DeleteFunc(slices.Clone(files), func(f shardfile.FileRuns) bool { return !hasDeletions(f) })
+	files = slices.DeleteFunc(slices.Clone(files), func(f shardfile.FileRuns) bool {
+		return !plan.SealedFile{FileRuns: f}.HasDeletions()
+	})
 	if len(files) == 0 {
 		return 0
 	}
 	version := versionOf(r.durableCutoffs())
 	for _, f := range files {
-		if v, isCurrent := r.reviews.of(f, version); v.hasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
+		if v, isCurrent := r.reviews.of(f, version); v.HasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
 			bytes += f.File.Bytes
 		}
 	}
@@ -176,7 +158,7 @@ func (s *Store) Upkeep() (u cluster.Upkeep) {
 		for _, f := range files {
 			u.SealedBytes += f.File.Bytes
 		}
-		u.SealBacklogBytes += s.sealBacklog(r)
+		u.SealBacklogBytes += s.stateOf(r).SealBacklog()
 		u.EraseBacklogBytes += r.eraseBacklog(files)
 		u.ScrubbedBytes += r.scrub.checkedBytes(files)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -215,11 +216,11 @@ const clearBytesMin = 4 << 20
 // clearFreeBlocks turns the free blocks in a copy of the head of r into holes. They hold what compactions and seals
 // have left behind, which an incremental backup would upload. The evidence is that of punchFreeBlocks.
 func (s *Store) clearFreeBlocks(ctx context.Context, r *replica, path string) error {
-	if r.space.Load().free < clearBytesMin {
+	if r.space.Load().Free < clearBytesMin {
 		return nil
 	}
 	var used map[int64]bool
-	var file *space
+	var file *plan.Space
 	err := s.withCopy(ctx, r, path,
 		func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) (err error) {
 			used, err = shardfile.UsedBlocks(ctx, c, probe.catalog, format)
@@ -229,10 +230,10 @@ func (s *Store) clearFreeBlocks(ctx context.Context, r *replica, path string) er
 			file = probe.space.Load()
 			return err
 		})
-	if err != nil || int64(len(used))*folder.BlockBytes != file.used() {
+	if err != nil || int64(len(used))*folder.BlockBytes != file.Used() {
 		return err
 	}
-	return folder.ReleaseBlocks(path, file.bytes/folder.BlockBytes, used)
+	return folder.ReleaseBlocks(path, file.Bytes/folder.BlockBytes, used)
 }
 
 // withCopy calls use while the file at path, a copy of a head of shard r.id, is attached as probe.

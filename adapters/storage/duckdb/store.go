@@ -36,6 +36,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
@@ -56,6 +57,8 @@ const (
 	ThreadsDefault          = 2
 	DiskFreeBytesMinDefault = 512 << 20
 	CacheBytesMaxDefault    = 256 << 20
+	SealBytesDefault        = plan.SealBytesDefault
+	rewriteFreeBytesMin     = 256 << 10
 )
 
 // flushesMax bounds concurrent flushes. Each needs a connection, and as much of the buffer pool as it writes.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
@@ -23,7 +24,7 @@ func (s *Store) Usage() (usage archive.Usage) {
 		for _, f := range shardfile.ByFile(r.runList()) {
 			bytes := r.usedBytes()
 			if f.File != nil {
-				bytes = bytesize.Size(r.reviews.last(f.File).liveBytes(f.File))
+				bytes = bytesize.Size(r.reviews.last(f.File).LiveBytes(f.File))
 			}
 			usage = append(usage, divideBySamples(bytes, f.Runs)...)
 		}
@@ -36,7 +37,7 @@ func (r *replica) usedBytes() bytesize.Size {
 	if measured == nil {
 		return 0
 	}
-	return bytesize.Size(measured.used() - measured.deleted)
+	return bytesize.Size(measured.Used() - measured.Deleted)
 }
 
 // Measure vacuums the file of a shard and breaks down its blocks in use, without deleted rows. It reads the samples
@@ -143,7 +144,7 @@ func (s *Store) breakDown(
 // measureDeleted updates the deleted part of the replica's space. The caller holds the flush lock.
 func (r *replica) measureDeleted(ctx context.Context, scale shardfile.Scale) error {
 	measured := r.space.Load()
-	if measured == nil || measured.isVacuumed() {
+	if measured == nil || measured.IsVacuumed() {
 		return nil
 	}
 	live, err := scale.LiveBytes(ctx, r.fileFormat(), folder.BlockBytes)
@@ -151,12 +152,10 @@ func (r *replica) measureDeleted(ctx context.Context, scale shardfile.Scale) err
 		return err
 	}
 	next := *measured
-	next.deleted = max(next.used()-live, 0)
+	next.Deleted = max(next.Used()-live, 0)
 	r.space.Store(&next)
 	return nil
 }
-
-func (s space) isVacuumed() bool { return s.rewritten && !s.busy }
 
 func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.Usage) {
 	rows := shardfile.RowsOf(runs)
@@ -175,22 +174,22 @@ func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.U
 // row groups, and in a small file one of them holds many days. The caller holds the flush lock.
 func (s *Store) vacuum(ctx context.Context, r *replica) error {
 	measured, runs := r.space.Load(), r.headRuns()
-	if measured == nil || measured.isVacuumed() || r.damage.Load() != nil || shardfile.RowsOf(runs) > copiedRowsMax {
+	if measured == nil || measured.IsVacuumed() || r.damage.Load() != nil || shardfile.RowsOf(runs) > plan.CopiedRowsMax {
 		return nil
 	}
-	if r.hasFailedFlush(runs) || r.unsynced.Load() {
+	if s.stateOf(r).HasFailedFlush() || r.unsynced.Load() {
 		return errors.New("its last write has failed")
 	}
 	step := func(ctx context.Context, c *engine.Conn) error {
-		if !s.canCopy(r) {
+		if !s.stateOf(r).CanCopyHead() {
 			return s.releaseInPlace(ctx, c, r)
 		}
-		return s.rewriteFile(ctx, c, r, compactionPlan{rewrite: true})
+		return s.rewriteFile(ctx, c, r, plan.Step{Kind: plan.RewriteHead})
 	}
 	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
 		return err
 	}
-	if r.space.Load().busy {
+	if r.space.Load().Busy {
 		return errors.New("its deleted rows are not freed yet")
 	}
 	return nil
