@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -200,4 +201,11 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 				WithRetryAfter(retryAfter)
 		}
 	}
+}
+
+func (s *Store) isDiskFull() bool { return s.heads.FreeBytes() < s.options.DiskFreeBytesMin }
+
+// hasUnflushedRemovals reports whether a flush of all shards may free disk space.
+func (s *Store) hasUnflushedRemovals() bool {
+	return slices.ContainsFunc(s.open(), func(r *replica) bool { return r.removedSinceCut.Load() })
 }

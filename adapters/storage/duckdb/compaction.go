@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -26,7 +27,7 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 
 // hasWork reports whether there is a step of maintenance to do.
 func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
-	return r.untidy.Load() || plan.Next(s.stateOf(r), mode).Kind != plan.Rest
+	return r.sealed.untidy.Load() || plan.Next(s.stateOf(r), mode).Kind != plan.Rest
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale, and warms the
@@ -44,8 +45,8 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if r.table.WantsIndex() {
 		r.table.BuildIndexes(running)
 	}
-	r.sealing.Lock()
-	defer r.sealing.Unlock()
+	r.maintaining.Lock()
+	defer r.maintaining.Unlock()
 	if r.warming.isDue() {
 		s.warmRecent(running, r)
 	}
@@ -55,63 +56,63 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	} else if r.isPinned() {
 		return false, nil
 	}
-	errTidy := s.tidyIfNeeded(running, r) // It may need the disk space that this step frees.
+	errTidy := r.sealed.tidyIfNeeded(running) // It may need the disk space that this step frees.
 	if err := cmp.Or(s.takeStep(running, r, mode), errTidy); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
 	return s.hasWork(r, mode), nil
 }
 
-// takeStep executes the next step. Those that write plan it again under the flush lock. The caller holds r.sealing.
+// takeStep executes the next step. Those that write plan it again as the head's Writer. The caller holds r.maintaining.
 func (s *Store) takeStep(ctx context.Context, r *replica, mode plan.Mode) (err error) {
-	untilClosed, stop := untilEnded(ctx, []*replica{r})
+	untilClosed, stop := head.UntilRetired(ctx, r.head)
 	defer stop()
 	switch step := plan.Next(s.stateOf(r), mode); step.Kind {
 	case plan.Scrub:
-		return s.scrubFile(untilClosed, r, step.File.File)
+		return r.sealed.scrubFile(untilClosed, step.File.File)
 	case plan.Seal:
 		return s.seal(untilClosed, r, mode)
 	case plan.Review:
-		err = s.reviewFile(untilClosed, r, step.File)
+		err = r.reviewFile(untilClosed, step.File)
 	case plan.RewriteSealed:
 		err = s.seal(untilClosed, r, mode)
 	default: // Even plan.Rest waits for the lock, since it is also the plan at the end of a running flush.
 		return s.changeHead(ctx, r, mode)
 	}
 	if err != nil && untilClosed.Err() == nil {
-		r.rewriteFailedAt.Store(time.Now().UnixNano())
+		r.sealed.rewriteFailedAt.Store(time.Now().UnixNano())
 	}
 	return err
 }
 
 // changeHead executes the next step if it concerns only the head.
 func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) error {
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return errClosedShard(r.id)
+	w, err := r.head.Lock()
+	if err != nil {
+		return err
 	}
+	defer w.Unlock()
 	if plan.Next(s.stateOf(r), mode).Kind == plan.Rest {
 		return nil
 	}
-	run := func(ctx context.Context, c *engine.Conn) error {
+	run := func(ctx context.Context, l session.Lease) error {
 		state := s.stateOf(r) // Reopening the file or finding a bad block changes it.
 		switch step := plan.Next(state, mode); step.Kind {
 		case plan.RewriteHead:
-			return s.rewriteFile(ctx, c, r, step)
+			return s.rewriteHead(ctx, w, l, step)
 		case plan.PunchHoles:
-			return s.releaseInPlace(ctx, c, r)
+			return w.PunchHoles(ctx, l)
 		case plan.Expire, plan.Compact:
-			return s.compactInPlace(ctx, c, r, step, state.Cutoffs)
+			return s.compactInPlace(ctx, w, l, r, step, state.Cutoffs)
 		default:
 			return nil
 		}
 	}
-	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: run}); err != nil {
+	if err := w.Write(ctx, head.Job{Pool: session.Compactions, Run: run}); err != nil {
 		return err
 	}
-	s.releaseDescriptors(ctx, r)
-	s.shrink(ctx)
+	w.ReleaseDescriptors(ctx)
+	s.sessions.Shrink(ctx)
 	return nil
 }
 
@@ -119,26 +120,21 @@ func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) erro
 func (s *Store) stateOf(r *replica) plan.State {
 	state := plan.State{
 		Options: plan.Options{
-			Format: s.options.format(), MaySeal: s.options.Features.Enabled(cluster.SealedFiles),
-			SealBytes: s.options.SealBytes, RewriteFreeBytesMin: r.rewriteFrom,
+			Format: s.heads.Format(), MaySeal: s.options.Features.Enabled(cluster.SealedFiles),
+			SealBytes: s.options.SealBytes, RewriteFreeBytesMin: s.options.rewriteFrom,
 		},
-		Now: s.options.now(), Runs: r.runList(), Durable: int64(r.table.Durable()), Cutoffs: r.durableCutoffs(),
-		Head: plan.Head{
-			Space: *r.space.Load(), Format: r.fileFormat(), NeedsReopening: r.needsReopening(),
-			IsDamaged: r.damage.Load() != nil, DamagedWindows: r.damage.Load().spans(),
-			IsReleased: r.released.Load(), PunchedBytes: r.punched.Load(),
-			SinceRewrite: time.Since(time.Unix(0, r.rewrittenAt.Load())),
-		},
-		Disk:               plan.Disk{FreeBytes: s.freeBytes(), ReserveBytes: s.options.DiskFreeBytesMin},
-		SinceRewriteFailed: time.Since(time.Unix(0, r.rewriteFailedAt.Load())),
+		Now: s.options.now(), Runs: r.head.Runs(), Durable: int64(r.table.Durable()), Cutoffs: r.durableCutoffs(),
+		Head:               r.head.State(),
+		Disk:               plan.Disk{FreeBytes: s.heads.FreeBytes(), ReserveBytes: s.options.DiskFreeBytesMin},
+		SinceRewriteFailed: time.Since(time.Unix(0, r.sealed.rewriteFailedAt.Load())),
 	}
 	if expired := r.expired.Load(); expired != nil {
 		state.Expired = *expired
 	}
 	files, version := shardfile.BySealedFile(state.Runs), versionOf(state.Cutoffs)
-	toScrub := s.dueForScrub(r, files)
+	toScrub := r.sealed.scrub.due(files)
 	for _, f := range files {
-		known, isCurrent := r.reviews.of(f, version)
+		known, isCurrent := r.sealed.reviews.of(f, version)
 		state.Sealed = append(state.Sealed,
 			plan.SealedFile{FileRuns: f, Remains: known.Remains, NeedsReview: !isCurrent, NeedsScrub: f.File == toScrub})
 	}
@@ -170,19 +166,31 @@ func (r *replica) expiredCutoffs() []int64 {
 	return cutoffs
 }
 
+// rewriteHead executes a step that copies the head.
+func (s *Store) rewriteHead(ctx context.Context, w head.Writer, l session.Lease, step plan.Step) error {
+	before := w.Space()
+	if err := w.Rewrite(ctx, l, step.Compactions); err != nil || w.Space().Busy {
+		return err
+	}
+	s.totals.rewrites.Add(1)
+	s.totals.add(step, 0)
+	s.totals.freed.Add(uint64(max(0, before.Bytes-w.Space().Bytes)))
+	return nil
+}
+
 // compactInPlace executes a step within the file.
 func (s *Store) compactInPlace(
-	ctx context.Context, c *engine.Conn, r *replica, step plan.Step, cutoffs shardfile.Cutoffs,
+	ctx context.Context, w head.Writer, l session.Lease, r *replica, step plan.Step, cutoffs shardfile.Cutoffs,
 ) error {
-	if r.lastWriteFailed { // Dropping a window reads no samples, but the bad block may hold their keys.
+	if w.HasLastWriteFailed() { // Dropping a window reads no samples, but the bad block may hold their keys.
 		for i := range step.Expired {
-			step.Expired[i].Except = r.damage.Load().spans()
+			step.Expired[i].Except = r.head.Damage().Spans()
 		}
 	}
 	dropped := int64(0)
-	err := s.commit(ctx, c, r, func() (done change, err error) {
-		done.effect = rearranges
-		done.runs, dropped, err = shardfile.Compact(ctx, c, r.catalog, step.Compactions, step.Expired)
+	err := w.Commit(ctx, l, func() (done head.Change, err error) {
+		done.Effect = head.Rearranges
+		done.Runs, dropped, err = shardfile.Compact(ctx, l.Conn, r.head.Catalog(), step.Compactions, step.Expired)
 		return done, err
 	})
 	if err != nil {

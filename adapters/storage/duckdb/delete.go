@@ -28,7 +28,7 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 	}
 	var plan *memtable.Removal
 	err = s.readForWrite(running, r, func() (err error) {
-		plan, err = s.planRemoval(running, r, d)
+		plan, err = r.planRemoval(running, d)
 		return err
 	})
 	if err != nil {
@@ -43,20 +43,20 @@ func (s *Store) Delete(ctx context.Context, id shard.ID, d outbound.Deletion) (e
 }
 
 // planRemoval prepares a deletion. For a series that loses its newest sample, the next older one is read from the file.
-func (s *Store) planRemoval(ctx context.Context, r *replica, d outbound.Deletion) (plan *memtable.Removal, err error) {
-	err = r.readUnchanged(func() (err error) {
+func (r *replica) planRemoval(ctx context.Context, d outbound.Deletion) (plan *memtable.Removal, err error) {
+	err = r.head.ReadUnchanged(func() (err error) {
 		if plan, err = r.table.PlanRemoval(ctx, d); err != nil {
 			return err
 		}
-		return s.lookUpRemaining(ctx, r, plan.Unsettled(), plan.Durable(), plan.Observe)
+		return r.lookUpRemaining(ctx, plan.Unsettled(), plan.Durable(), plan.Observe)
 	})
 	return plan, err
 }
 
 // lookUpRemaining passes the newest remaining rows up to the generation durable to observe. Series that are searched at
 // the same times share a statement, whatever their metrics.
-func (s *Store) lookUpRemaining(
-	ctx context.Context, r *replica, lookups []memtable.Lookup, durable uint64,
+func (r *replica) lookUpRemaining(
+	ctx context.Context, lookups []memtable.Lookup, durable uint64,
 	observe func(catalog.SeriesID, memtable.Point),
 ) error {
 	type search struct {
@@ -79,7 +79,7 @@ func (s *Store) lookUpRemaining(
 			continue
 		}
 		slices.Sort(one.Series)
-		found, err := s.source(r, one.Spans.Hull(), durable).Newest(ctx, one.metrics, one.Series, one.Spans)
+		found, err := r.source(one.Spans.Hull(), durable).Newest(ctx, one.metrics, one.Series, one.Spans)
 		if err != nil {
 			return err
 		}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -22,37 +22,37 @@ func (s *Store) VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Dele
 	defer end()
 	return retryReplaced(func() error {
 		if r, closed := s.replica(id); closed == nil {
-			return s.readForDeletion(running, r, d)
+			return r.readForDeletion(running, d)
 		}
 		return nil
 	})
 }
 
 // readRemaining searches for the newest samples that d leaves, as Delete does.
-func (s *Store) readRemaining(ctx context.Context, r *replica, d outbound.Deletion) error {
+func (r *replica) readRemaining(ctx context.Context, d outbound.Deletion) error {
 	lookups, err := r.table.PreviewRemoval(ctx, d)
 	if err != nil {
 		return err
 	}
-	return s.lookUpRemaining(ctx, r, lookups, r.table.Durable(), func(catalog.SeriesID, memtable.Point) {})
+	return r.lookUpRemaining(ctx, lookups, r.table.Durable(), func(catalog.SeriesID, memtable.Point) {})
 }
 
 // readForDeletion reads what d needs of the file of r: the keys of its rows, the samples of windows that it deletes in
 // part, and the newest remaining samples. Entries that get into the log before d may take the search for those to any
 // earlier window, so the ones that are known to be damaged are read too.
-func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Deletion) error {
+func (r *replica) readForDeletion(ctx context.Context, d outbound.Deletion) error {
 	var metrics []catalog.MetricID
 	for _, name := range d.Metrics() {
 		if id, known := r.table.MetricID(name); known {
 			metrics = append(metrics, id)
 		}
 	}
-	if len(metrics) == 0 || len(r.runList()) == 0 {
+	if len(metrics) == 0 || len(r.head.Runs()) == 0 {
 		return nil
 	}
 	deleted := metric.Between(d.Range.From(), d.Range.To())
 	var needed metric.Intervals
-	for _, span := range r.allDamage().spans() {
+	for _, span := range r.sealed.allDamage().Spans() {
 		if span.To < deleted.From && !d.Metric.IsClusterState() { // The cluster's own series have recent samples.
 			needed = append(needed, span)
 		}
@@ -64,18 +64,18 @@ func (s *Store) readForDeletion(ctx context.Context, r *replica, d outbound.Dele
 		}
 	}
 	for _, span := range needed {
-		source := s.source(r, span, r.table.Durable()).Of(metrics, nil)
+		source := r.source(span, r.table.Durable()).Of(metrics, nil)
 		if err := source.Each(ctx, func(*shardfile.Chunk) error { return nil }); err != nil {
 			return err
 		}
 	}
-	if err := s.readRemaining(ctx, r, d); err != nil {
+	if err := r.readRemaining(ctx, d); err != nil {
 		return err
 	}
-	if err := s.source(r, shardfile.Always, r.table.Durable()).VerifyNewest(ctx, metrics, deleted); err != nil {
+	if err := r.source(shardfile.Always, r.table.Durable()).VerifyNewest(ctx, metrics, deleted); err != nil {
 		return err
 	}
-	return s.readFiles(ctx, forQueries, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
-		return shardfile.VerifyKeys(ctx, c, r.catalog, r.fileFormat(), metrics, deleted)
+	return r.head.Read(ctx, session.Queries, func(ctx context.Context, l session.Lease) error {
+		return shardfile.VerifyKeys(ctx, l.Conn, r.head.Catalog(), r.head.Format(), metrics, deleted)
 	})
 }

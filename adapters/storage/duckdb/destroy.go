@@ -2,36 +2,24 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// retire cancels the statements of a replica that was closed or replaced, and releases its memory. The caller holds
-// its flush lock.
-func (s *Store) retire(r *replica) {
-	r.retired = true
-	r.end(errReplaced)
-	r.file.Lock()
-	r.detached = true
-	r.file.Unlock()
+// retire cancels the statements of a replica that was closed or replaced, and releases its memory.
+func (s *Store) retire(r *replica, w head.Writer) {
+	w.Retire()
 	r.accounted.Lock()
 	r.accounted.over = true
 	s.setUsage(r, memtable.Usage{})
 	r.accounted.Unlock()
 	s.wake()
-}
-
-// detachFile detaches the file. Prepared statements do not keep it open.
-func (s *Store) detachFile(r *replica) error {
-	err := s.with(s.closing, forFlushes, r.detach)
-	if errors.Is(err, errReplaced) {
-		return nil // DuckDB was restarted without that file.
-	}
-	return err
 }
 
 // Destroy implements outbound.ShardKeeper.
@@ -58,12 +46,12 @@ func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir
 	}
 	defer end()
 	r, err := s.replica(id)
+	var w head.Writer
 	if err == nil {
-		r.flush.Lock()
-		defer r.flush.Unlock()
-		if r.retired {
-			return errClosedShard(id)
+		if w, err = r.head.Lock(); err != nil {
+			return err
 		}
+		defer w.Unlock()
 		s.mu.Lock()
 		s.mu.shards[id] = nil
 		s.mu.Unlock()
@@ -77,11 +65,12 @@ func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir
 	}()
 	s.snapshots.ReleaseAll(id)
 	if r != nil {
-		s.retire(r)
-		if err := s.detachFile(r); err != nil {
+		s.retire(r, w)
+		if err := w.Detach(s.closing); err != nil {
 			return fmt.Errorf("detach: %w", err)
 		}
 	}
-	s.forgetSealedOf(ctx, id)
+	prefix := shardfile.SealedCatalogPrefix(id)
+	s.sessions.ForgetSealed(ctx, func(catalog string) bool { return strings.HasPrefix(catalog, prefix) })
 	return dispose(s.folder(id))
 }

@@ -2,7 +2,6 @@ package duckdb
 
 import (
 	"context"
-	"errors"
 	"hash/maphash"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/daysum"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -47,7 +45,6 @@ func (w *windowSums) store(windows map[metric.Interval]windowSum) {
 
 // dayDigester computes the digest by day of pinned content.
 type dayDigester struct {
-	store   *Store
 	replica *replica
 	pinned  *memtable.Pinned
 	// unflushed has the days that samples or deletions in memory may change, by metric.
@@ -59,10 +56,10 @@ type dayDigester struct {
 func (s *Store) digestByDay(
 	ctx context.Context, r *replica, pinned *memtable.Pinned,
 ) (_ outbound.ContentDigest, next map[metric.Interval]windowSum, err error) {
-	if err := s.checkIntact(r); err != nil {
+	if err := r.sealed.checkIntact(); err != nil {
 		return outbound.ContentDigest{}, nil, err
 	}
-	d := dayDigester{store: s, replica: r, pinned: pinned, unflushed: pinned.UnflushedDays()}
+	d := dayDigester{replica: r, pinned: pinned, unflushed: pinned.UnflushedDays()}
 	var touched metric.Intervals
 	for _, days := range d.unflushed {
 		touched = append(touched, days...)
@@ -71,7 +68,7 @@ func (s *Store) digestByDay(
 	all, known := daysum.Sums{}, r.sums.load()
 	next = map[metric.Interval]windowSum{}
 	var stored metric.Intervals
-	for span, runs := range shardfile.ByWindow(shardfile.RunsIn(r.runList(), shardfile.Always, int64(pinned.Durable()))) {
+	for span, runs := range shardfile.ByWindow(shardfile.RunsIn(r.head.Runs(), shardfile.Always, int64(pinned.Durable()))) {
 		stored = append(stored, span)
 		version := shardfile.Fingerprint(runs) + d.cutoffsVersion(span)
 		sum, isKnown := known[span]
@@ -99,23 +96,6 @@ func (s *Store) digestByDay(
 	return all.Digest(), next, err
 }
 
-// checkIntact returns an error if r is known to be damaged, or lacks a sealed file. Stored sums would hide that.
-func (s *Store) checkIntact(r *replica) error {
-	for _, f := range shardfile.BySealedFile(r.runList()) {
-		if !s.folder(r.id).HasSealed(f.File.SealedFile) {
-			if err := s.checkSealed(s.closing, r, f.File); errors.Is(err, folder.ErrDamaged) {
-				return errReplaced // A rewrite has just removed it.
-			} else if err != nil {
-				return err
-			}
-		}
-	}
-	if d := r.allDamage(); d != nil {
-		return d.fault(r.id)
-	}
-	return nil
-}
-
 // cutoffsVersion identifies what the cut-offs hide of a window.
 func (d *dayDigester) cutoffsVersion(span metric.Interval) (version uint64) {
 	for id, cutoff := range d.pinned.Cutoffs() {
@@ -129,7 +109,7 @@ func (d *dayDigester) cutoffsVersion(span metric.Interval) (version uint64) {
 // sumWindow returns the sums of a window's days. It takes those of a metric from a sealed file if that alone has its
 // samples there, and all of them count. It reads the samples of the other metrics.
 func (d *dayDigester) sumWindow(ctx context.Context, span metric.Interval, runs []shardfile.Run) (daysum.Sums, error) {
-	source, sums := d.store.sourceOf(d.replica, runs), daysum.Sums{}
+	source, sums := d.replica.sourceOf(runs), daysum.Sums{}
 	if len(shardfile.HeadRuns(runs)) == len(runs) {
 		return sums, d.read(ctx, source, metric.Intervals{span}, nil, sums)
 	}
@@ -181,7 +161,7 @@ func (d *dayDigester) read(
 ) error {
 	hasher := daysum.NewHasher(sums.Add)
 	defer hasher.End()
-	w := walker{store: d.store, replica: d.replica, pinned: d.pinned, to: hashingVisitor{hasher}}
+	w := walker{replica: d.replica, pinned: d.pinned, to: hashingVisitor{hasher}}
 	return w.walk(ctx, source, spans, func(id catalog.MetricID) bool {
 		isSelected := metrics == nil || metrics[id]
 		return isSelected && slices.ContainsFunc(spans, d.unflushed[id].Overlaps)

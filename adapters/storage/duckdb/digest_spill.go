@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 )
 
 // spilledSums holds the digests of series in a sparse temporary file, at offsets given by their IDs. A hole means that
@@ -23,11 +24,11 @@ type spilledSums struct {
 func (f *spilledSums) put(id catalog.SeriesID, sum [sha256.Size]byte) (err error) {
 	if f.file == nil {
 		if f.file, err = lockedfs.CreateTemp(f.directory, "digest-"); err != nil {
-			return fmt.Errorf("store the digests of ended series: %w", diskError(err))
+			return fmt.Errorf("store the digests of ended series: %w", failure.OfDisk(err))
 		}
 	}
 	if _, err := f.file.WriteAt(sum[:], int64(id)*sha256.Size); err != nil {
-		return fmt.Errorf("store the digests of ended series: %w", diskError(err))
+		return fmt.Errorf("store the digests of ended series: %w", failure.OfDisk(err))
 	}
 	f.count++
 	return nil

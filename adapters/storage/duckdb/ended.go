@@ -6,6 +6,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -13,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// endedIndex implements memtable.EndedIndex with the file of a replica. It returns errReplaced if the file is attached
+// endedIndex implements memtable.EndedIndex with the file of a replica. It returns ErrReplaced if the file is attached
 // again meanwhile; see retryReplaced and readForWrite.
 type endedIndex struct {
 	store   *Store
@@ -22,22 +24,22 @@ type endedIndex struct {
 
 // Scan implements memtable.EndedIndex.
 func (x endedIndex) Scan(ctx context.Context, filter memtable.EndedFilter, use func(catalog.Row) error) error {
-	connections := forQueries
+	connections := session.Queries
 	if filter.ForWrite {
-		connections = forWrites
+		connections = session.Writes
 	}
 	return x.store.endedTable(x.replica, connections).Scan(ctx, filter, use)
 }
 
 // Hashes implements memtable.EndedIndex.
 func (x endedIndex) Hashes(ctx context.Context, use func(uint32)) error {
-	return x.store.endedTable(x.replica, forWrites).Hashes(ctx, use)
+	return x.store.endedTable(x.replica, session.Writes).Hashes(ctx, use)
 }
 
 // endedTable returns the ended series in the file of r.
-func (s *Store) endedTable(r *replica, connections func(*session) *pool) shardfile.EndedTable {
+func (s *Store) endedTable(r *replica, connections session.Pool) shardfile.EndedTable {
 	stream := func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
-		if damage := r.corruption.Load(); damage != nil {
+		if damage := r.head.Corruption(); damage != nil {
 			return damage
 		}
 		running, end, err := s.begin(ctx)
@@ -45,15 +47,15 @@ func (s *Store) endedTable(r *replica, connections func(*session) *pool) shardfi
 			return err
 		}
 		defer end()
-		return s.readFile(running, connections, r, text, args, use)
+		return r.head.Reader(connections)(running, text, args, use)
 	}
-	return shardfile.EndedTable{Catalog: r.catalog, Stream: stream}
+	return shardfile.EndedTable{Catalog: r.head.Catalog(), Stream: stream}
 }
 
 // retryReplaced calls attempt, which reads ended series, again if a file was replaced or attached again meanwhile.
 func retryReplaced(attempt func() error) error {
 	for n := 1; ; n++ {
-		if err := attempt(); !errors.Is(err, errReplaced) || n == attemptsMax {
+		if err := attempt(); !errors.Is(err, failure.ErrReplaced) || n == failure.AttemptsMax {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -37,12 +38,6 @@ func (o Options) WithClock(now func() int64) Options {
 	return o
 }
 
-// Classify assigns a fault kind to the error of an operation.
-var Classify = classify
-
-// RestartsMax is how often DuckDB is restarted before its error becomes permanent.
-const RestartsMax = restartsMax
-
 // QueryFile runs a statement on a shard's file and calls use with its rows. In text, the file is named file and its
 // samples file.samples().
 func (s *Store) QueryFile(ctx context.Context, id shard.ID, text string, use func(engine.DataChunk) error) error {
@@ -50,15 +45,15 @@ func (s *Store) QueryFile(ctx context.Context, id shard.ID, text string, use fun
 	if err != nil {
 		return err
 	}
-	return s.with(ctx, forQueries, func(ctx context.Context, c *engine.Conn) error {
+	return r.head.With(ctx, session.Queries, func(ctx context.Context, l session.Lease) error {
 		if strings.Contains(text, "file.samples()") {
-			if err := r.decodeAll(ctx, c); err != nil {
+			if err := r.decodeAll(ctx, l.Conn); err != nil {
 				return err
 			}
 			text = strings.ReplaceAll(text, "file.samples()", "temp.samples")
 		}
-		return c.Query(ctx, strings.ReplaceAll(text, "file.", r.catalog+"."), nil, use)
-	}, r)
+		return l.Query(ctx, strings.ReplaceAll(text, "file.", r.head.Catalog()+"."), nil, use)
+	})
 }
 
 // StreamSamples calls use with a row for each sample in a shard's file as they are read.
@@ -68,7 +63,7 @@ func (s *Store) StreamSamples(ctx context.Context, id shard.ID, use func(engine.
 		return err
 	}
 	return s.Stream(ctx, read.From{Shards: []read.Shard{r}}, func() (string, []any) {
-		return "SELECT series_id, unnest(range(count)) FROM " + r.catalog + ".packs", nil
+		return "SELECT series_id, unnest(range(count)) FROM " + r.head.Catalog() + ".packs", nil
 	}, use)
 }
 
@@ -78,9 +73,15 @@ func (s *Store) MeasureFile(ctx context.Context, id shard.ID) error {
 	if err != nil {
 		return err
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	return s.with(ctx, forFlushes, r.measure, r)
+	w, err := r.head.Lock()
+	if err != nil {
+		return err
+	}
+	defer w.Unlock()
+	return r.head.With(ctx, session.Flushes, func(ctx context.Context, l session.Lease) error {
+		_, _, err := l.Measure(ctx, r.head.Catalog())
+		return err
+	})
 }
 
 // HoldRows delays commits that remove rows of a shard's file until release is called, as a query does in its last
@@ -90,13 +91,8 @@ func (s *Store) HoldRows(id shard.ID) (release func()) {
 	if err != nil {
 		panic(err)
 	}
-	return r.guard.hold()
-}
-
-// Restart returns a function that handles a fatal error as a user of the current DuckDB instance would.
-func (s *Store) Restart() func(context.Context) error {
-	e, _ := s.current()
-	return func(ctx context.Context) error { return s.restart(ctx, e, nil, nil) }
+	_, release = r.Watch(true)
+	return release
 }
 
 // RefillAt reads the newest samples of a shard back into the cache, as if the clock showed now.
@@ -106,8 +102,8 @@ func (s *Store) RefillAt(ctx context.Context, id shard.ID, now int64) error {
 		return err
 	}
 	s.options.now = func() int64 { return now }
-	return s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-		s.loadRecent(ctx, c, r, r.table.Durable(), s.recentBudget(r, 1))
+	return r.head.With(ctx, session.Flushes, func(ctx context.Context, l session.Lease) error {
+		s.loadRecent(ctx, l, r, r.table.Durable(), s.recentBudget(r, 1))
 		return nil
 	})
 }
@@ -129,15 +125,15 @@ func (s *Store) ForgetRecent() {
 func (r *replica) decodeAll(ctx context.Context, c *engine.Conn) error {
 	err := c.Exec(ctx,
 		"CREATE OR REPLACE TEMP TABLE samples AS SELECT metric_id, series_id, gen, since, rowid AS place, "+
-			shardfile.TimeSQL+" AS ts, value FROM "+r.catalog+".points")
-	if err != nil || r.fileFormat() < shardfile.FormatChunks {
+			shardfile.TimeSQL+" AS ts, value FROM "+r.head.Catalog()+".points")
+	if err != nil || r.head.Format() < shardfile.FormatChunks {
 		return err
 	}
 	a, err := c.Appender("temp", "samples")
 	if err != nil {
 		return err
 	}
-	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsChunks.Columns() + " FROM " + r.catalog + ".packs"
+	text := "SELECT (metric_id << 32) + series_id, " + shardfile.AsChunks.Columns() + " FROM " + r.head.Catalog() + ".packs"
 	err = c.Query(ctx, text, nil, shardfile.AsChunks.Scanner(func(p *shardfile.Chunk) error {
 		s, err := p.Samples(&chunk.Samples{})
 		for column, same := range []int64{p.Of >> 32, int64(shardfile.SeriesAt(p.Of)), p.Gen, p.Since} {
@@ -176,8 +172,11 @@ func (s *Store) Reopen(ctx context.Context, id shard.ID) error {
 	if err != nil {
 		return err
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	r.invalid.Store(true)
-	return s.reopen(ctx, r)
+	w, err := r.head.Lock()
+	if err != nil {
+		return err
+	}
+	defer w.Unlock()
+	r.head.Invalidate()
+	return w.Reopen(ctx)
 }

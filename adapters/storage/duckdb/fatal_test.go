@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -132,7 +133,7 @@ func heal(t *testing.T, s *duckdb.Store, id shard.ID) {
 func TestRepeatedFatalErrorsArePermanent(t *testing.T) {
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
-	shards := shard.ID(duckdb.RestartsMax + 2)
+	shards := shard.ID(session.RestartsMax + 2)
 	for id := range shards {
 		open(t, s, id)
 	}
@@ -153,7 +154,7 @@ func TestRepeatedFatalErrorsArePermanent(t *testing.T) {
 		s.Cut(id, outbound.AppliedState{Index: 1})
 		_, err := s.Flush(t.Context(), id)
 		want := "shard_corrupt"
-		if int(id) >= duckdb.RestartsMax {
+		if int(id) >= session.RestartsMax {
 			want = "storage_failed"
 		}
 		if err == nil || fault.From(err).Code() != want {
@@ -302,52 +303,5 @@ func TestFatalErrorDuringWaitingCommit(t *testing.T) {
 	}
 	if count, _, err := totals(t, s, 0); count != 0 || err != nil {
 		t.Errorf("%d samples after all were deleted, %v", count, err)
-	}
-}
-
-// TestFatalErrorNoticedLate has one user of a failed DuckDB learn of the error after another one has restarted it,
-// while a flush on the new one waits for a reader. The late one may be that reader, so it must not wait for the flush.
-func TestFatalErrorNoticedLate(t *testing.T) {
-	n := newNode(t, duckdb.Options{})
-	started, armed := make(chan struct{}), atomic.Bool{}
-	n.options = n.options.WithFault(func(statement string) string {
-		if strings.HasPrefix(statement, "INSERT INTO s0_1.state") && armed.CompareAndSwap(true, false) {
-			close(started)
-		}
-		return ""
-	})
-	s := start(t, n)
-	open(t, s, 0)
-	fill(t, s, 0, 3, 1000, 1)
-	restart := s.Restart()
-	if err := restart(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Delete(t.Context(), 0,
-		outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
-		t.Fatal(err)
-	}
-	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})
-	release := s.HoldRows(0)
-	armed.Store(true)
-	flushed := make(chan error, 1)
-	go func() {
-		_, err := s.Flush(t.Context(), 0)
-		flushed <- err
-	}()
-	<-started
-	late := make(chan error, 1)
-	go func() { late <- restart(t.Context()) }()
-	select {
-	case err := <-late:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(time.Minute):
-		t.Error("waited for a flush of the new DuckDB")
-	}
-	release()
-	if err := <-flushed; err != nil {
-		t.Errorf("Flush: %v", err)
 	}
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -23,49 +24,49 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return 0, errClosedShard(id)
+	w, err := r.head.Lock()
+	if err != nil {
+		return 0, err
 	}
-	cut, frozen, durable := r.takeCut()
+	defer w.Unlock()
+	cut, frozen := r.pendingCut()
 	if cut == nil {
-		return durable, nil
+		return w.Durable(), nil
 	}
-	write := func(ctx context.Context, c *engine.Conn) error {
-		err := s.writeCut(ctx, c, r, *cut, frozen)
+	write := func(ctx context.Context, l session.Lease) error {
+		err := r.writeCut(ctx, w, l, *cut, frozen)
 		if err == nil && len(frozen) > 0 {
-			s.loadRecent(ctx, c, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
+			s.loadRecent(ctx, l, r, frozen[len(frozen)-1].Last(), s.recentBudget(r, 1))
 		}
 		return err
 	}
-	err = s.writeFile(running, r, fileWrite{connections: forFlushes, format: formatFor(frozen), run: write})
+	err = w.Write(running, head.Job{Pool: session.Flushes, Format: formatFor(frozen), Run: write})
 	if err != nil {
-		return durable, fmt.Errorf("flush shard %d: %w", id, err)
+		return w.Durable(), fmt.Errorf("flush shard %d: %w", id, err)
 	}
 	if len(frozen) > 0 {
 		r.table.Drop(frozen[len(frozen)-1].Last())
 	}
-	r.markDurable(cut)
+	w.MarkDurable(cut.Index)
+	r.clearCut(cut)
 	s.release(r)
-	_ = s.tidy(running, r) // After a failure, the next step of compaction tries again and reports it.
-	s.releaseDescriptors(running, r)
-	s.shrink(running)
+	_ = r.sealed.tidy(running, w) // After a failure, the next step of compaction tries again and reports it.
+	w.ReleaseDescriptors(running)
+	s.sessions.Shrink(running)
 	return cut.Index, nil
 }
 
-// takeCut returns the newest cut, the generations that belong to it, and the index that is durable.
-func (r *replica) takeCut() (*outbound.AppliedState, []*memtable.Generation, uint64) {
+// pendingCut returns the newest cut that is not durable, or nil, and the generations that belong to it.
+func (r *replica) pendingCut() (*outbound.AppliedState, []*memtable.Generation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.mu.cut, r.table.Frozen(), r.mu.durable
+	return r.mu.cut, r.table.Frozen()
 }
 
-// markDurable records that state is durable. A cut made in the meantime stays pending.
-func (r *replica) markDurable(state *outbound.AppliedState) {
+// clearCut forgets a cut that is durable. A cut made in the meantime stays pending.
+func (r *replica) clearCut(state *outbound.AppliedState) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.mu.durable = state.Index
 	if r.mu.cut == state {
 		r.mu.cut = nil
 	}
@@ -73,19 +74,19 @@ func (r *replica) markDurable(state *outbound.AppliedState) {
 
 // writeCut makes cut and frozen durable. An earlier flush may have failed after its commit: what the file already has
 // is not written again.
-func (s *Store) writeCut(
-	ctx context.Context, c *engine.Conn, r *replica, cut outbound.AppliedState, frozen []*memtable.Generation,
+func (r *replica) writeCut(
+	ctx context.Context, w head.Writer, l session.Lease, cut outbound.AppliedState, frozen []*memtable.Generation,
 ) error {
 	if memtable.CutoffsLowered(frozen) {
 		r.expired.Store(nil) // Days that were dropped may hold samples again.
 	}
 	var done shardfile.Flushed
-	err := s.commit(ctx, c, r, func() (_ change, err error) {
-		done, err = shardfile.WriteFlush(ctx, c, r.catalog, cut, frozen, s.lookUpSealed(r))
+	err := w.Commit(ctx, l, func() (_ head.Change, err error) {
+		done, err = shardfile.WriteFlush(ctx, l.Conn, r.head.Catalog(), cut, frozen, r.sealed.readerBeside(l))
 		if done.Masked {
-			r.untidy.Store(true)
+			r.sealed.markUntidy()
 		}
-		return change{runs: done.Runs, effect: effectOfFlush(done, frozen)}, err
+		return head.Change{Runs: done.Runs, Effect: effectOfFlush(done, frozen)}, err
 	})
 	if err != nil {
 		return err
@@ -99,27 +100,19 @@ func (s *Store) writeCut(
 	return nil
 }
 
-func effectOfFlush(done shardfile.Flushed, frozen []*memtable.Generation) effect {
+func effectOfFlush(done shardfile.Flushed, frozen []*memtable.Generation) head.Effect {
 	switch {
 	// Compaction may already have removed deleted samples from the file, but not from the cache.
 	case done.Erased || len(memtable.Erasures(frozen)) > 0:
-		return removes
+		return head.Removes
 	case len(memtable.Reopened(frozen)) > 0:
-		return reindexes
+		return head.Reindexes
 	}
-	return adds
+	return head.Adds
 }
 
 // recordRetention records the cut-offs stored in the file.
 func (r *replica) recordRetention(record shardfile.State) {
 	retention := string(record.Retention)
 	r.retention.Store(&retention)
-}
-
-// publish replaces the list of runs unless the commit failed, and returns failed.
-func (r *replica) publish(failed error, runs []shardfile.Run) error {
-	if failed == nil {
-		r.runs.Store(&runs)
-	}
-	return failed
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -248,7 +249,7 @@ func checkBoth(t *testing.T, s *duckdb.Store) {
 
 // TestDiskFullOutsideDuckDB covers the files that the adapter writes itself.
 func TestDiskFullOutsideDuckDB(t *testing.T) {
-	err := duckdb.Classify(t.Context(), &os.PathError{Op: "write", Path: "1.duckdb.undo", Err: syscall.ENOSPC})
+	err := failure.Classify(t.Context(), &os.PathError{Op: "write", Path: "1.duckdb.undo", Err: syscall.ENOSPC})
 	if got := fault.KindOf(err); got != fault.DiskFull {
 		t.Errorf("kind=%v, want %v", got, fault.DiskFull)
 	}

@@ -25,7 +25,7 @@ func (h history) BegunBefore(ctx context.Context, id shard.ID, series []memtable
 	if err != nil {
 		return nil, err
 	}
-	err = r.readUnchanged(func() (err error) {
+	err = r.head.ReadUnchanged(func() (err error) {
 		begun, err = endedIndex{store: h.Store, replica: r}.BegunBefore(running, series, before)
 		return err
 	})
@@ -39,7 +39,7 @@ func (x endedIndex) BegunBefore(ctx context.Context, series []memtable.SeriesRef
 	for i, s := range series {
 		places[i] = shardfile.PlaceOf(s.Metric, s.Series)
 	}
-	found, err := x.store.source(x.replica, shardfile.Always, math.MaxInt64).BegunBefore(ctx, places, before)
+	found, err := x.replica.source(shardfile.Always, math.MaxInt64).BegunBefore(ctx, places, before)
 	for _, place := range found {
 		begun = append(begun, shardfile.SeriesAt(place))
 	}

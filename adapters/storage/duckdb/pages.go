@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -32,28 +34,28 @@ func (s *Store) ReadPage(ctx context.Context, id shard.ID, number uint64) ([]byt
 	}
 	var page []byte
 	err = s.readForWrite(running, r, func() (err error) {
-		page, err = s.readPage(running, r, number)
+		page, err = r.readPage(running, number)
 		return err
 	})
 	return page, err
 }
 
-func (s *Store) readPage(ctx context.Context, r *replica, number uint64) ([]byte, error) {
+func (r *replica) readPage(ctx context.Context, number uint64) ([]byte, error) {
 	var rows shardfile.PageRows
-	err := s.readFile(ctx, forWrites, r, shardfile.SelectPage(r.catalog), []any{int64(number)}, rows.Add)
+	err := r.head.Reader(session.Writes)(ctx, shardfile.SelectPage(r.head.Catalog()), []any{int64(number)}, rows.Add)
 	if err != nil {
 		return nil, err
 	}
 	page, err := rows.Page()
 	if err != nil {
-		return nil, corrupt(r.id, fmt.Errorf("page %d: %w", number, err))
+		return nil, failure.Corrupt(r.id, fmt.Errorf("page %d: %w", number, err))
 	}
 	return page, nil
 }
 
 // loadPages returns the pages of a file that is being opened, without their data.
 func loadPages(ctx context.Context, c *engine.Conn, r *replica) ([]outbound.Page, error) {
-	numbers, err := shardfile.ListPages(ctx, c, r.catalog)
+	numbers, err := shardfile.ListPages(ctx, c, r.head.Catalog())
 	var pages []outbound.Page
 	for _, n := range numbers {
 		pages = append(pages, outbound.Page{Number: uint64(n)})

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -15,9 +17,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
-
-// attemptsMax bounds the attempts of a query whose files are replaced or lose rows meanwhile.
-const attemptsMax = 3
 
 // Partials implements outbound.ShardReader.
 func (s *Store) Partials(ctx context.Context, shards []shard.ID, q aggregate.Query) (table aggregate.Table, err error) {
@@ -79,18 +78,18 @@ func (s *Store) withRetries(
 		once := outbound.NewMemoryScope(memory)
 		open, err := s.usableShards(shards)
 		if err == nil {
-			err = run(running, open, once, read.Attempt{PerFile: replaced, Hold: n == attemptsMax})
+			err = run(running, open, once, read.Attempt{PerFile: replaced, Hold: n == failure.AttemptsMax})
 		}
 		if err != nil {
 			once.Release()
 		}
-		replaced = replaced || errors.Is(err, errReplaced)
-		if !errors.Is(err, errReplaced) && !errors.Is(err, read.ErrRewritten) || n == attemptsMax {
+		replaced = replaced || errors.Is(err, failure.ErrReplaced)
+		if !errors.Is(err, failure.ErrReplaced) && !errors.Is(err, read.ErrRewritten) || n == failure.AttemptsMax {
 			return err
 		}
 		for _, of := range open { // Otherwise each invalid file could cost an attempt.
 			r, _ := of.(*replica)
-			_ = s.reopenForRead(running, r) // The statement that needs the file reports the error.
+			_ = r.head.ReopenForRead(running) // The statement that needs the file reports the error.
 		}
 	}
 }
@@ -121,6 +120,9 @@ func (s *Store) ReclaimableBytes() int64 {
 	return bytes
 }
 
+// reclaimWait bounds how long Reclaim goes on attaching files again. Its next call does the others.
+const reclaimWait = time.Second
+
 // Reclaim empties that part of the cache, and DuckDB's unless a statement is running. It also releases the descriptors
 // that DuckDB holds of large files.
 func (s *Store) Reclaim(ctx context.Context) {
@@ -130,9 +132,19 @@ func (s *Store) Reclaim(ctx context.Context) {
 	}
 	defer end()
 	s.reader.ClearCache()
-	s.releaseIdleDescriptors(running)
-	s.detachIdle(running)
-	s.shrink(running)
+	bounded, cancel := context.WithTimeout(running, reclaimWait)
+	defer cancel()
+	for _, r := range s.open() {
+		if bounded.Err() != nil {
+			break
+		}
+		if w, isIdle := r.head.TryLock(); isIdle {
+			w.ReleaseDescriptors(bounded)
+			w.Unlock()
+		}
+	}
+	s.sessions.DetachIdle(running, func(string) bool { return true })
+	s.sessions.Shrink(running)
 }
 
 // Latest implements outbound.ShardReader. The newest samples are in memory, except of series that have ended.

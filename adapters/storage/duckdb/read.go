@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -30,21 +31,21 @@ func (s *Store) ReadShard(ctx context.Context, id shard.ID, use func(outbound.Co
 		return err
 	}
 	b := &readBatch{use: use}
-	w := walker{store: s, replica: r, pinned: r.table.Pin(), to: b}
-	runs := shardfile.RunsIn(r.runList(), shardfile.Always, int64(w.pinned.Durable()))
+	w := walker{replica: r, pinned: r.table.Pin(), to: b}
+	runs := shardfile.RunsIn(r.head.Runs(), shardfile.Always, int64(w.pinned.Durable()))
 	rest := metric.Intervals{shardfile.Always}
 	if len(shardfile.SealedFiles(runs)) > 0 {
 		for span, in := range shardfile.ByWindow(runs) {
 			upTo := rest.Intersect(metric.Interval{From: math.MinInt64, To: span.To})
-			if err := w.walk(running, s.sourceOf(r, in), upTo, anyMetric); err != nil {
-				return fmt.Errorf("read shard %d: %w", id, classify(running, err))
+			if err := w.walk(running, r.sourceOf(in), upTo, anyMetric); err != nil {
+				return fmt.Errorf("read shard %d: %w", id, failure.Classify(running, err))
 			}
 			rest = rest.Without(upTo...)
 		}
 		runs = nil
 	}
-	if err := w.walk(running, s.sourceOf(r, runs), rest, anyMetric); err != nil {
-		return fmt.Errorf("read shard %d: %w", id, classify(running, err))
+	if err := w.walk(running, r.sourceOf(runs), rest, anyMetric); err != nil {
+		return fmt.Errorf("read shard %d: %w", id, failure.Classify(running, err))
 	}
 	return b.emit()
 }

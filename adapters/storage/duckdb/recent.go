@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -59,10 +60,10 @@ func (s *Store) recentBudget(r *replica, shards int64) int64 {
 // need no SQL statement, which would dominate the cost of a typical query. It extends the cached chunks, and starts
 // over if they are outdated or exceed the budget. Nothing else may write to the file during the call. After an error,
 // queries read the file and report the error themselves.
-func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, generation uint64, budget int64) {
-	changes := r.guard.changes.Load()
+func (s *Store) loadRecent(ctx context.Context, l session.Lease, r *replica, generation uint64, budget int64) {
+	changes := r.head.Changes()
 	if old := r.Recent(); old != nil && old.Changes == changes {
-		if extended := s.extendRecent(ctx, c, r, *old, generation, budget); extended != nil {
+		if extended := r.extendRecent(ctx, l, *old, generation, budget); extended != nil {
 			r.recent.Store(extended)
 			return
 		}
@@ -70,7 +71,7 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 	unsealed := r.Extent().NewestSealedBy(s.options.now()) + 1 // A sealed run is a whole day, which would all be read.
 	since := func(from int64) *cache.Recent {
 		empty := cache.Recent{Version: cache.Version{Changes: changes}, From: max(from, unsealed)}
-		return s.extendRecent(ctx, c, r, empty, generation, budget)
+		return r.extendRecent(ctx, l, empty, generation, budget)
 	}
 	var kept *cache.Recent
 	if budget > 0 {
@@ -87,30 +88,30 @@ func (s *Store) loadRecent(ctx context.Context, c *engine.Conn, r *replica, gene
 
 // extendRecent returns old with the chunks of the later generations up to the given one, or nil if they exceed the
 // budget or cannot be read.
-func (s *Store) extendRecent(
-	ctx context.Context, c *engine.Conn, r *replica, old cache.Recent, generation uint64, budget int64,
+func (r *replica) extendRecent(
+	ctx context.Context, l session.Lease, old cache.Recent, generation uint64, budget int64,
 ) *cache.Recent {
-	runs := shardfile.RunsIn(r.runList(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
+	runs := shardfile.RunsIn(r.head.Runs(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
 	runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
-	if r.invalid.Load() {
+	if r.head.NeedsReopening() {
 		return nil
 	}
 	source := shardfile.Source{
 		Shard:   r.id,
-		Catalog: r.catalog,
+		Catalog: r.head.Catalog(),
 		Runs:    runs,
-		Stream:  c.Stream,
-		Sealed:  s.lookUpSealed(r),
+		Stream:  l.Stream,
+		Sealed:  r.sealed.readerBeside(l),
 	}
 	extended, err := old.With(ctx, source, generation, budget)
-	if isIO(err) {
-		r.invalid.Store(true)
+	if failure.IsIO(err) {
+		r.head.Invalidate()
 	}
 	return extended
 }
 
 // startOfLast estimates the time from which the file's chunks add up to the given size.
 func (r *replica) startOfLast(bytes int64) int64 {
-	each := plan.SampleBytes(int64(r.usedBytes()), r.headRuns())
+	each := plan.SampleBytes(r.head.Space().Live(), r.head.OwnRuns())
 	return r.Extent().StartOfLast(float64(bytes) / each)
 }

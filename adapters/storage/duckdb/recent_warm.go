@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
@@ -29,36 +29,39 @@ func (w *warming) isDue() bool {
 // warmRecent reloads the recent chunks of r from as far back as its budget allows. If that fails they stay as they are,
 // and a query that needs the file reports the error.
 func (s *Store) warmRecent(ctx context.Context, r *replica) {
-	r.flush.Lock()
-	defer r.flush.Unlock()
+	w, err := r.head.Lock()
+	if err != nil {
+		return
+	}
+	defer w.Unlock()
 	r.warming.due.Store(false)
 	r.warming.last.Store(new(time.Now()))
 	old := r.Recent()
-	if r.retired || old == nil || old.Changes != r.guard.changes.Load() {
+	if old == nil || old.Changes != r.head.Changes() {
 		return
 	}
 	budget := s.recentBudget(r, shardsExpected)
-	_ = s.with(ctx, forCompactions, func(ctx context.Context, c *engine.Conn) error {
+	_ = r.head.With(ctx, session.Compactions, func(ctx context.Context, l session.Lease) error {
 		// The rest of the budget is for later flushes. Short chunks take more than estimated.
 		for _, bytes := range []int64{budget * 7 / 8, budget / 2} {
 			empty := cache.Recent{Version: cache.Version{Changes: old.Changes}, From: r.startOfWarm(bytes)}
 			if empty.From >= old.From {
 				break
 			}
-			if warm := s.extendRecent(ctx, c, r, empty, old.Generation, budget); warm != nil {
+			if warm := r.extendRecent(ctx, l, empty, old.Generation, budget); warm != nil {
 				r.recent.Store(warm)
 				break
 			}
 		}
 		return nil
-	}, r)
-	s.shrink(ctx)
+	})
+	s.sessions.Shrink(ctx)
 }
 
 // startOfWarm estimates the time from which the chunks of the head and of whole sealed runs add up to the given size.
 // Loading a part of a sealed run would read all of it, which may be many times the budget.
 func (r *replica) startOfWarm(bytes int64) int64 {
-	runs, stored := r.runList(), int64(r.usedBytes())
+	runs, stored := r.head.Runs(), r.head.Space().Live()
 	for _, file := range shardfile.BySealedFile(runs) {
 		stored += file.File.Weight
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -16,7 +16,7 @@ import (
 // HasBadBlocks reports, without blocking, whether the file of a shard is known to have bad blocks.
 func (s *Store) HasBadBlocks(id shard.ID) bool {
 	r, err := s.replica(id)
-	return err == nil && r.allDamage() != nil
+	return err == nil && r.sealed.allDamage() != nil
 }
 
 // VerifyReplacement reads what replacing samples by columns would read in the windows that are known to be damaged. It
@@ -31,8 +31,8 @@ func (s *Store) VerifyReplacement(ctx context.Context, id shard.ID, columns outb
 	if err != nil {
 		return err
 	}
-	for _, damaged := range r.allDamage().spans() {
-		if err := s.readReplaced(running, r, columns, damaged); err != nil {
+	for _, damaged := range r.sealed.allDamage().Spans() {
+		if err := r.readReplaced(running, columns, damaged); err != nil {
 			return err
 		}
 	}
@@ -41,7 +41,7 @@ func (s *Store) VerifyReplacement(ctx context.Context, id shard.ID, columns outb
 
 // readReplaced reads the runs in which columns may replace samples of a span. It reads all of their series, because a
 // flush looks up those of many writes together.
-func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.Columns, in metric.Interval) error {
+func (r *replica) readReplaced(ctx context.Context, columns outbound.Columns, in metric.Interval) error {
 	metrics := map[catalog.MetricID]bool{}
 	replaced := metric.NoTime
 	for i, at := range columns.Timestamps {
@@ -57,14 +57,14 @@ func (s *Store) readReplaced(ctx context.Context, r *replica, columns outbound.C
 	if replaced.IsEmpty() {
 		return nil
 	}
-	source := s.source(r, replaced, r.table.Durable())
+	source := r.source(replaced, r.table.Durable())
 	if len(source.Runs) == 0 {
 		return nil
 	}
 	if err := source.Each(ctx, func(*shardfile.Chunk) error { return nil }); err != nil {
 		return err
 	}
-	return s.readFiles(ctx, forQueries, []*replica{r}, func(ctx context.Context, c *engine.Conn) error {
-		return shardfile.VerifyKeys(ctx, c, r.catalog, r.fileFormat(), slices.Sorted(maps.Keys(metrics)), in)
+	return r.head.Read(ctx, session.Queries, func(ctx context.Context, l session.Lease) error {
+		return shardfile.VerifyKeys(ctx, l.Conn, r.head.Catalog(), r.head.Format(), slices.Sorted(maps.Keys(metrics)), in)
 	})
 }

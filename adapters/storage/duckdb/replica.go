@@ -1,100 +1,58 @@
 package duckdb
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// replica is one open shard.
+// replica is one open shard: its memtable, its head and its sealed files.
 type replica struct {
-	id          shard.ID
-	owner       uint64       // see Owner
-	generation  uint64       // of the file
-	catalog     string       // name of the attached file in SQL
-	format      atomic.Int64 // of the file, a shardfile.Format
-	table       *memtable.Table
-	retention   atomic.Pointer[string]          // the cut-offs in the file, encoded
-	series      atomic.Pointer[catalog.List]    // the series in the file
-	pagesStored atomic.Uint64                   // see PagesStored
-	runs        atomic.Pointer[[]shardfile.Run] // see runList; immutable, replaced by open, flush and compaction
-	recent      atomic.Pointer[cache.Recent]    // see loadRecent
-	warming     warming                         // see warmRecent
-	rewriteFrom int64                           // Options.rewriteFrom
-	space       atomic.Pointer[plan.Space]      // used by the file, as of the newest checkpoint
-	measuring   *sync.RWMutex                   // Store.measuring
-	rewrittenAt atomic.Int64                    // time of the last rewrite of the file, in ns since 1970
-	guard       readGuard                       // lets readers detect removed rows
-	extents     atomic.Pointer[cachedExtent]
+	id     shard.ID
+	owner  uint64 // see Owner
+	table  *memtable.Table
+	head   *head.File
+	sealed *sealedSet
 
-	ended      context.Context //nolint:containedctx // canceled when the replica is closed or replaced, to stop its statements
-	end        context.CancelCauseFunc
-	corruption atomic.Pointer[fault.Error] // the file is corrupt: nothing is read or flushed; nil otherwise
-	snapshots  sync.Mutex                  // held while a snapshot is made
-	receiving  atomic.Bool                 // a snapshot is being received
-	digests    atomic.Int64                // number of digests being computed
-	pinnedAt   atomic.Int64                // time of the last PinContent, in ns since 1970
+	retention   atomic.Pointer[string]            // the cut-offs in the file, encoded
+	series      atomic.Pointer[catalog.List]      // the series in the file
+	expired     atomic.Pointer[shardfile.Cutoffs] // those up to which days were dropped from the head
+	pagesStored atomic.Uint64                     // see PagesStored
+	recent      atomic.Pointer[cache.Recent]      // see loadRecent
+	warming     warming                           // see warmRecent
 
-	invalid  atomic.Bool            // no statement may use the file until it is reopened
-	unsynced atomic.Bool            // a write has failed: the disk may differ from the page cache; see attachRestored
-	damage   atomic.Pointer[damage] // nil unless the file has bad blocks
-	reported atomic.Bool            // Options.OnCorrupt was called
+	maintaining sync.Mutex   // held during a step of maintenance or a measurement
+	snapshots   sync.Mutex   // held while a snapshot is made
+	digests     atomic.Int64 // number of digests being computed
+	pinnedAt    atomic.Int64 // time of the last PinContent, in ns since 1970
+	sums        windowSums
 
-	sealing         sync.Mutex    // held during a step of compaction
-	sealConflicts   int           // consecutive seals whose inputs have changed; guarded by sealing
-	openings        atomic.Uint64 // counts how often the head was attached again, maybe with other content
-	untidy          atomic.Bool   // the manifest has changed, or sealed files may be unused; see tidy
-	rewriteFailedAt atomic.Int64  // when a step on a sealed file last failed, in ns since 1970
-	badFiles        badFiles
-	reviews         reviews
-	scrub           scrub
-	sums            windowSums
-
-	removedSinceCut atomic.Bool  // samples were deleted or have expired
-	punched         atomic.Int64 // the free bytes of the head when they last became holes
-	released        atomic.Bool  // the file system has got back the space of all removed rows
-
-	gate sync.RWMutex // locked to hold up new statements for a moment; see drain
-	// file is read-locked by statements that read the file, and locked to detach or replace it.
-	file     sync.RWMutex
-	detached bool // the file is permanently detached; guarded by file
-
-	accounted struct { // this shard's contribution to the store's totals
+	removedSinceCut atomic.Bool // samples were deleted or have expired
+	accounted       struct {    // this shard's contribution to the store's totals
 		sync.Mutex
 		memtable.Usage
 		over bool // the replica was closed or replaced
 	}
-	flush           sync.Mutex                        // held during a flush or compaction, and while the replica is replaced
-	retired         bool                              // the replica was closed or replaced; guarded by flush
-	lastWriteFailed bool                              // guarded by flush
-	attachment      attachment                        // guarded by flush
-	expired         atomic.Pointer[shardfile.Cutoffs] // by metric: the cut-off up to which days were dropped; guarded by flush
-	mu              struct {
+	mu struct {
 		sync.Mutex
-		cut     *outbound.AppliedState // the newest cut that is not durable yet, or nil
-		durable uint64
+		cut *outbound.AppliedState // the newest cut that is not durable yet, or nil
 	}
 }
 
 func (s *Store) newReplica(id shard.ID) *replica {
-	r := &replica{id: id, owner: s.serial.Add(1), rewriteFrom: s.options.rewriteFrom, measuring: &s.measuring}
-	r.scrub.began = s.options.now()
-	r.ended, r.end = context.WithCancelCause(context.Background())
-	return r
-}
-
-func (r *replica) setGeneration(generation uint64) {
-	r.generation, r.catalog = generation, catalogName(r.id, generation)
+	file := head.New(s.heads, id, s.folder(id))
+	sealed := &sealedSet{head: file, sessions: s.sessions, pins: &s.pins, closing: s.closing}
+	sealed.scrub = scrub{now: s.options.now, period: s.options.ScrubPeriod, began: s.options.now()}
+	return &replica{id: id, owner: s.serial.Add(1), head: file, sealed: sealed}
 }
 
 // ID implements read.Shard.
@@ -107,28 +65,16 @@ func (r *replica) Owner() uint64 { return r.owner }
 func (r *replica) Memtable() *memtable.Table { return r.table }
 
 // Catalog implements read.Shard.
-func (r *replica) Catalog() string { return r.catalog }
+func (r *replica) Catalog() string { return r.head.Catalog() }
 
-func (r *replica) fileFormat() shardfile.Format { return shardfile.Format(r.format.Load()) }
+// Extent implements read.Shard.
+func (r *replica) Extent() *shardfile.Extent { return r.head.Extent() }
 
 // Watch implements read.Shard.
-func (r *replica) Watch(hold bool) (now read.Rows, release func()) {
-	release = func() {}
-	if hold {
-		release = r.guard.hold()
-		now.Removals = r.guard.sequence.Load()
-	} else {
-		now.Removals = r.guard.current()
-	}
-	now.Changes = r.guard.changes.Load()
-	now.Indexes = r.guard.indexes.Load()
-	return now, release
-}
+func (r *replica) Watch(hold bool) (now read.Rows, release func()) { return r.head.Watch(hold) }
 
 // Unchanged implements read.Shard.
-func (r *replica) Unchanged(then read.Rows) bool {
-	return r.guard.unchanged(then.Removals) && r.guard.indexes.Load() == then.Indexes
-}
+func (r *replica) Unchanged(then read.Rows) bool { return r.head.Unchanged(then) }
 
 // usable returns an open shard that is not known to be corrupt.
 func (s *Store) usable(id shard.ID) (*replica, error) {
@@ -136,7 +82,7 @@ func (s *Store) usable(id shard.ID) (*replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	if damage := r.corruption.Load(); damage != nil {
+	if damage := r.head.Corruption(); damage != nil {
 		return nil, damage
 	}
 	return r, nil
@@ -148,7 +94,7 @@ func (s *Store) open() []*replica {
 	defer s.mu.RUnlock()
 	var all []*replica
 	for _, r := range s.mu.shards {
-		if r != nil && r.corruption.Load() == nil {
+		if r != nil && r.head.Corruption() == nil {
 			all = append(all, r)
 		}
 	}
@@ -162,7 +108,7 @@ func (s *Store) replica(id shard.ID) (*replica, error) {
 	if r := s.mu.shards[id]; r != nil {
 		return r, nil
 	}
-	return nil, errClosedShard(id)
+	return nil, failure.ShardClosed(id)
 }
 
 // table returns the memtable of an open shard.
@@ -174,37 +120,9 @@ func (s *Store) table(id shard.ID) (*memtable.Table, error) {
 	return r.table, nil
 }
 
-func errClosedShard(id shard.ID) error {
-	return fault.Newf(fault.Unavailable, "shard_closed", "shard %d is not open on this node", id)
-}
-
-// runList returns the runs of the file as of the newest flush or compaction, unordered.
-func (r *replica) runList() []shardfile.Run {
-	if runs := r.runs.Load(); runs != nil {
-		return *runs
+// reportCorrupt calls Options.OnCorrupt if file is the head of an open shard.
+func (s *Store) reportCorrupt(file *head.File, cause error) {
+	if r, err := s.replica(file.ID()); err == nil && r.head == file {
+		s.options.OnCorrupt(r.id, cause)
 	}
-	return nil
-}
-
-// headRuns returns those of runList that are in the head.
-func (r *replica) headRuns() []shardfile.Run { return shardfile.HeadRuns(r.runList()) }
-
-// Extent implements read.Shard. It is computed once per list of runs.
-func (r *replica) Extent() *shardfile.Extent {
-	runs := r.runs.Load()
-	if runs == nil {
-		return shardfile.NewExtent(nil)
-	}
-	if known := r.extents.Load(); known != nil && known.runs == runs {
-		return known.extent
-	}
-	e := shardfile.NewExtent(*runs)
-	r.extents.Store(&cachedExtent{runs: runs, extent: e})
-	return e
-}
-
-// cachedExtent is the extent computed for a list of runs.
-type cachedExtent struct {
-	runs   *[]shardfile.Run
-	extent *shardfile.Extent
 }

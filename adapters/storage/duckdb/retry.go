@@ -23,8 +23,8 @@ func (s *Store) readForWrite(ctx context.Context, r *replica, attempt func() err
 		if err == nil {
 			return nil
 		}
-		s.checkCorrupt(r, err)
-		if damage := r.corruption.Load(); damage != nil {
+		r.head.CheckCorrupt(err)
+		if damage := r.head.Corruption(); damage != nil {
 			return damage
 		}
 		if fault.KindOf(err) == fault.Corrupt {
@@ -42,7 +42,7 @@ func (s *Store) readForWrite(ctx context.Context, r *replica, attempt func() err
 			return err
 		case <-s.closing.Done():
 			return err
-		case <-r.ended.Done():
+		case <-r.head.Ended().Done():
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -19,6 +20,9 @@ const ScrubPeriodDefault = 7 * 24 * time.Hour
 // A file's checksum gives it a fixed moment in each period. That spreads the reads evenly, and needs no stored
 // position: a restart skips only the files whose moments passed while the node was down, until the next period.
 type scrub struct {
+	now    func() int64 // microseconds since 1970
+	period time.Duration
+
 	mu        sync.Mutex
 	began     int64                      // when the replica was opened, in microseconds since 1970
 	checkedAt map[shard.SealedFile]int64 // the same for the files that were checked or written since
@@ -31,19 +35,19 @@ func lastMoment(f *shardfile.Sealed, now int64, period time.Duration) int64 {
 	return shardfile.FloorTo(now-offset, width) + offset
 }
 
-// dueForScrub returns a file whose moment has passed since it was last checked, or nil.
-func (s *Store) dueForScrub(r *replica, files []shardfile.FileRuns) *shardfile.Sealed {
-	now := s.options.now()
-	r.scrub.mu.Lock()
-	defer r.scrub.mu.Unlock()
+// due returns a file whose moment has passed since it was last checked, or nil.
+func (c *scrub) due(files []shardfile.FileRuns) *shardfile.Sealed {
+	now := c.now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, f := range files {
-		checkedAt, known := r.scrub.checkedAt[f.File.SealedFile]
+		checkedAt, known := c.checkedAt[f.File.SealedFile]
 		if !known {
-			checkedAt = r.scrub.began
+			checkedAt = c.began
 		}
 		// A time in the future was taken while the clock was ahead.
-		if checkedAt < lastMoment(f.File, now, s.options.ScrubPeriod) ||
-			checkedAt-now > s.options.ScrubPeriod.Microseconds() {
+		if checkedAt < lastMoment(f.File, now, c.period) ||
+			checkedAt-now > c.period.Microseconds() {
 			return f.File
 		}
 	}
@@ -51,19 +55,19 @@ func (s *Store) dueForScrub(r *replica, files []shardfile.FileRuns) *shardfile.S
 }
 
 // scrubFile compares a sealed file with its checksum. Damage is reported, and is no failure of the step.
-func (s *Store) scrubFile(ctx context.Context, r *replica, file *shardfile.Sealed) error {
-	err := s.checkSealed(ctx, r, file)
+func (s *sealedSet) scrubFile(ctx context.Context, file *shardfile.Sealed) error {
+	err := s.check(ctx, file)
 	if ctx.Err() == nil { // A file that cannot be read must not keep the others from their turns.
-		r.scrub.record([]shard.SealedFile{file.SealedFile}, s.options.now(), r.runList())
+		s.scrub.record([]shard.SealedFile{file.SealedFile}, s.head.Runs())
 	}
-	if errors.Is(err, errBadSealed) {
+	if errors.Is(err, failure.ErrBadSealed) {
 		return nil
 	}
 	return err
 }
 
 // record notes that files were checked, and forgets those that runs no longer have.
-func (c *scrub) record(files []shard.SealedFile, now int64, runs []shardfile.Run) {
+func (c *scrub) record(files []shard.SealedFile, runs []shardfile.Run) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	kept := map[shard.SealedFile]int64{}
@@ -73,7 +77,7 @@ func (c *scrub) record(files []shard.SealedFile, now int64, runs []shardfile.Run
 		}
 	}
 	for _, file := range files {
-		kept[file] = now
+		kept[file] = c.now()
 	}
 	c.checkedAt = kept
 }

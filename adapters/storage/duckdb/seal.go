@@ -9,8 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -26,62 +28,63 @@ const (
 // errSealOutdated means that a flush has removed samples from the inputs of a seal.
 var errSealOutdated = errors.New("the runs have changed since they were read")
 
-// seal replaces the runs of the next plan by new sealed files.
+// seal replaces the inputs of the next step by new sealed files. Flushes go on while it writes those, unless they have
+// made the last attempts start over.
 func (s *Store) seal(ctx context.Context, r *replica, mode plan.Mode) error {
-	blocksFlush := r.sealConflicts >= sealConflictsMax
-	r.flush.Lock() // A flush publishes its runs before they are durable.
-	job := s.newSealJob(r, mode)
-	if !blocksFlush {
-		r.flush.Unlock()
+	w, err := r.head.Lock() // A flush publishes its runs before they are durable.
+	if err != nil {
+		return err
 	}
-	err := job.write(ctx)
-	if !blocksFlush {
-		if err == nil && mode == plan.Background {
-			wait, cancel := context.WithTimeout(ctx, sealPinWait)
-			tryUntil(wait, func() bool { return !r.isPinned() })
-			cancel()
-		}
-		r.flush.Lock()
-	}
-	defer r.flush.Unlock()
+	state := s.stateOf(r)
+	job := &sealJob{store: s, replica: r, state: state, inputs: plan.Next(state, mode).Inputs, opened: w.Openings()}
 	defer job.unpin()
-	if r.retired {
-		return errClosedShard(r.id)
+	if r.sealed.conflicts >= sealConflictsMax {
+		defer w.Unlock()
+		return job.complete(ctx, w, job.write(ctx))
 	}
-	if err == nil {
-		err = job.commit(ctx)
+	w.Unlock()
+	errWrite := job.write(ctx)
+	if errWrite == nil && mode == plan.Background {
+		r.awaitDigests(ctx)
 	}
-	job.unpin()
-	err = errors.Join(job.explain(ctx, err), s.folder(r.id).RemoveSealing(), s.tidy(ctx, r))
-	s.releaseDescriptors(ctx, r)
-	s.shrink(ctx)
-	return err
+	if w, err = r.head.Lock(); err != nil {
+		return err
+	}
+	defer w.Unlock()
+	return job.complete(ctx, w, errWrite)
+}
+
+// awaitDigests waits up to sealPinWait until no digest needs the rows of r.
+func (r *replica) awaitDigests(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sealPinWait)
+	defer cancel()
+	head.TryUntil(ctx, func() bool { return !r.isPinned() })
 }
 
 // sealJob is one attempt to replace runs by sealed files. It implements shardfile.SealedOutput.
 type sealJob struct {
 	store   *Store
 	replica *replica
-	runs    []shardfile.Run // all of the shard, when the job began
+	state   plan.State // when the job began
 	inputs  []shardfile.Run
 	outputs []shardfile.Run
-	cutoffs shardfile.Cutoffs
-	format  shardfile.Format
-	opened  uint64 // replica.openings
+	opened  uint64 // head.File.Openings
 
-	conn          *engine.Conn
+	lease         session.Lease
 	path, catalog string // of the file that is being written
 	unpins        []func()
 }
 
-// newSealJob plans a job, which may have no inputs. The caller holds the flush lock.
-func (s *Store) newSealJob(r *replica, mode plan.Mode) *sealJob {
-	j := &sealJob{store: s, replica: r, runs: r.runList(), format: r.fileFormat(), opened: r.openings.Load()}
-	if !r.retired {
-		j.inputs = plan.Next(s.stateOf(r), mode).Inputs
+// complete commits the job unless writing has failed, and removes the files that are not needed.
+func (j *sealJob) complete(ctx context.Context, w head.Writer, err error) error {
+	if err == nil {
+		err = j.commit(ctx, w)
 	}
-	j.cutoffs = r.durableCutoffs()
-	return j
+	j.unpin()
+	err = errors.Join(j.explain(ctx, err), w.Dir().RemoveSealing(), j.replica.sealed.tidy(ctx, w))
+	w.ReleaseDescriptors(ctx)
+	j.store.sessions.Shrink(ctx)
+	return err
 }
 
 func (j *sealJob) unpin() {
@@ -98,19 +101,15 @@ func (j *sealJob) write(ctx context.Context) error {
 	if len(j.inputs) == 0 {
 		return nil
 	}
-	from := shardfile.Source{
-		Shard: r.id, Catalog: r.catalog, Runs: j.runs, Sealed: s.lookUpSealed(r),
-		Stream: func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
-			return s.heldSession().lookups.with(ctx, func(c *engine.Conn) error {
-				return onHeads([]*replica{r}, func() error { return c.Stream(ctx, text, args, use) })
-			})
-		},
-	}
-	return s.with(ctx, forSeals, func(ctx context.Context, c *engine.Conn) (err error) {
-		j.conn = c
+	return s.sessions.With(ctx, session.Seals, func(ctx context.Context, l session.Lease) (err error) {
+		j.lease = l
+		from := shardfile.Source{
+			Shard: r.id, Catalog: r.head.Catalog(), Runs: j.state.Runs,
+			Stream: r.head.ReaderBeside(l), Sealed: r.sealed.readerBeside(l),
+		}
 		j.outputs, err = shardfile.Seal{
-			Conn: c, Output: j, From: from, Format: j.format, Inputs: j.inputs, Cutoffs: j.cutoffs,
-			WeightMax: s.options.SealBytes + s.options.SealBytes/2,
+			Conn: l.Conn, Output: j, From: from, Format: j.state.Head.Format, Inputs: j.inputs, Cutoffs: j.state.Cutoffs,
+			WeightMax: j.state.FileWeightMax(),
 		}.Write(ctx)
 		return errors.Join(err, j.detach(ctx))
 	})
@@ -120,16 +119,14 @@ func (j *sealJob) write(ctx context.Context) error {
 func (j *sealJob) Begin(ctx context.Context) (string, error) {
 	serial := j.store.serial.Add(1)
 	j.path, j.catalog = j.store.folder(j.replica.id).Sealing(serial), "sealing"+strconv.FormatUint(serial, 10)
-	return j.catalog, shardfile.Attach(ctx, j.conn, j.path, j.catalog, shardfile.NewFileOptions)
+	return j.catalog, shardfile.Attach(ctx, j.lease.Conn, j.path, j.catalog, shardfile.NewFileOptions)
 }
 
 func (j *sealJob) detach(ctx context.Context) error {
 	if j.catalog == "" {
 		return nil
 	}
-	j.store.measuring.Lock()
-	defer j.store.measuring.Unlock()
-	return shardfile.Detach(ctx, j.conn, j.catalog)
+	return j.lease.Detach(ctx, j.catalog)
 }
 
 // Finish implements shardfile.SealedOutput.
@@ -137,7 +134,7 @@ func (j *sealJob) Finish(ctx context.Context, check func(string) error) (file sh
 	if err := j.detach(ctx); err != nil {
 		return file, err
 	}
-	if err = shardfile.Attach(ctx, j.conn, j.path, j.catalog, "READ_ONLY"); err == nil {
+	if err = shardfile.Attach(ctx, j.lease.Conn, j.path, j.catalog, "READ_ONLY"); err == nil {
 		err = check(j.catalog)
 	}
 	if err = errors.Join(err, j.detach(ctx)); err != nil {
@@ -158,46 +155,45 @@ func (j *sealJob) isOutdated() bool {
 	for span := range shardfile.ByWindow(j.inputs) {
 		windows = append(windows, span)
 	}
-	newest := slices.MaxFunc(j.runs, func(a, b shardfile.Run) int { return cmp.Compare(a.Gen, b.Gen) }).Gen
+	newest := slices.MaxFunc(j.state.Runs, func(a, b shardfile.Run) int { return cmp.Compare(a.Gen, b.Gen) }).Gen
 	state := func(runs []shardfile.Run) uint64 {
 		return shardfile.Fingerprint(slices.DeleteFunc(slices.Clone(runs), func(x shardfile.Run) bool {
 			return x.Gen > newest || !metric.Intervals(windows).Overlaps(x.Window().Span())
 		}))
 	}
 	r := j.replica
-	return r.openings.Load() != j.opened || r.needsReopening() || state(j.runs) != state(r.runList())
+	return r.head.Openings() != j.opened || r.head.NeedsReopening() || state(j.state.Runs) != state(r.head.Runs())
 }
 
-// commit replaces the inputs by the outputs, in one transaction of the head and a checkpoint. The caller holds the
-// flush lock.
-func (j *sealJob) commit(ctx context.Context) error {
-	s, r := j.store, j.replica
+// commit replaces the inputs by the outputs, in one transaction of the head and a checkpoint.
+func (j *sealJob) commit(ctx context.Context, w head.Writer) error {
+	r := j.replica
 	if len(j.inputs) == 0 {
 		return nil
 	}
-	step := func(ctx context.Context, c *engine.Conn) error {
+	step := func(ctx context.Context, l session.Lease) error {
 		if j.isOutdated() { // after a failed attempt
 			return nil
 		}
-		r.untidy.Store(true)
-		return j.replaceRuns(ctx, c)
+		r.sealed.markUntidy()
+		return j.replaceRuns(ctx, w, l)
 	}
 	if j.isOutdated() {
 		return errSealOutdated
 	}
-	write := fileWrite{connections: forCompactions, format: shardfile.FormatSealed, run: step}
-	if err := s.writeFile(ctx, r, write); err != nil {
+	write := head.Job{Pool: session.Compactions, Format: shardfile.FormatSealed, Run: step}
+	if err := w.Write(ctx, write); err != nil {
 		return err
 	}
-	r.sealConflicts = 0
-	r.scrub.record(shardfile.SealedFiles(j.outputs), s.options.now(), r.runList())
+	r.sealed.conflicts = 0
+	r.sealed.scrub.record(shardfile.SealedFiles(j.outputs), r.head.Runs())
 	return nil
 }
 
-func (j *sealJob) replaceRuns(ctx context.Context, c *engine.Conn) error {
-	err := j.store.commit(ctx, c, j.replica, func() (change, error) {
-		runs, err := shardfile.CommitSeal(ctx, c, j.replica.catalog, j.inputs, j.outputs)
-		return change{runs: runs, effect: rearranges}, err
+func (j *sealJob) replaceRuns(ctx context.Context, w head.Writer, l session.Lease) error {
+	err := w.Commit(ctx, l, func() (head.Change, error) {
+		runs, err := shardfile.CommitSeal(ctx, l.Conn, w.Catalog(), j.inputs, j.outputs)
+		return head.Change{Runs: runs, Effect: head.Rearranges}, err
 	})
 	if err == nil {
 		j.store.totals.addSeal(j.inputs, j.outputs)
@@ -206,25 +202,25 @@ func (j *sealJob) replaceRuns(ctx context.Context, c *engine.Conn) error {
 }
 
 // explain returns the result of the step. A job whose inputs have changed has not failed: the next step starts over.
-// The caller holds the flush lock.
+// The caller is the head's Writer.
 func (j *sealJob) explain(ctx context.Context, err error) error {
-	s, r := j.store, j.replica
+	r := j.replica
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, errBadSealed): // Those files are left alone until their masks or the cut-offs change.
+	case errors.Is(err, failure.ErrBadSealed): // Those files are left alone until their masks or the cut-offs change.
 		for _, f := range shardfile.BySealedFile(j.inputs) {
-			if _, isBad := r.badFiles.get(f.File); isBad {
-				v, _ := r.reviews.of(f, versionOf(j.cutoffs))
-				v.HasFailed, v.HasDeleted = true, r.reviews.last(f.File).HasDeleted
-				r.reviews.set(f.File, v, r.runList())
+			if _, isBad := r.sealed.bad.get(f.File); isBad {
+				v, _ := r.sealed.reviews.of(f, versionOf(j.state.Cutoffs))
+				v.HasFailed, v.HasDeleted = true, r.sealed.reviews.last(f.File).HasDeleted
+				r.sealed.reviews.set(f.File, v, r.head.Runs())
 			}
 		}
 		return nil
-	case isCorruption(err):
-		return s.locateDamage(ctx, forCompactions, err, r)
+	case failure.IsCorruption(err):
+		return r.head.LocateDamage(ctx, session.Compactions, err)
 	case errors.Is(err, errSealOutdated), errors.Is(err, shardfile.ErrContent) && j.isOutdated():
-		r.sealConflicts++
+		r.sealed.conflicts++
 		return nil
 	}
 	return fmt.Errorf("seal: %w", err)

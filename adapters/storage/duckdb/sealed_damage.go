@@ -11,15 +11,13 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
-
-// errBadSealed is the cause of the faults of a damaged sealed file. They do not wrap DuckDB's error, so that nothing
-// takes them for damage of the head.
-var errBadSealed = errors.New("a sealed file is damaged")
 
 // badFile is a sealed file that is known to be damaged. Its intact blocks are still read.
 type badFile struct {
@@ -56,16 +54,16 @@ func (b *badFiles) isEmpty() bool {
 	return len(b.files) == 0
 }
 
-// badRuns returns the runs of r that are in damaged sealed files.
-func (r *replica) badRuns() (runs []shardfile.Run) {
-	if r.badFiles.isEmpty() {
+// badRuns returns the runs that are in damaged sealed files.
+func (s *sealedSet) badRuns() (runs []shardfile.Run) {
+	if s.bad.isEmpty() {
 		return nil
 	}
-	for _, run := range r.runList() {
+	for _, run := range s.head.Runs() {
 		if run.File == nil {
 			continue
 		}
-		if _, isBad := r.badFiles.get(run.File); isBad {
+		if _, isBad := s.bad.get(run.File); isBad {
 			runs = append(runs, run)
 		}
 	}
@@ -73,81 +71,102 @@ func (r *replica) badRuns() (runs []shardfile.Run) {
 }
 
 // allDamage returns the damage of the head and of the sealed files together, or nil if there is none.
-func (r *replica) allDamage() *damage {
-	head, runs := r.damage.Load(), r.badRuns()
+func (s *sealedSet) allDamage() *head.Damage {
+	runs := s.badRuns()
 	if len(runs) == 0 {
-		return head
+		return s.head.Damage()
 	}
-	all := &damage{windows: shardfile.NewExtent(runs).Overlapping(shardfile.Always), cause: errBadSealed}
-	if head != nil {
-		all.windows = slices.Concat(all.windows, head.windows)
-	}
-	return all
+	return s.head.Damage().WithRuns(runs, failure.ErrBadSealed)
 }
 
-// explainSealed returns the error for a failed read of a sealed file of r, and reports the file if it is damaged.
-func (s *Store) explainSealed(r *replica, file *shardfile.Sealed, err error) error {
+// explain returns the error for a failed read of a sealed file, and reports the file if it is damaged.
+func (s *sealedSet) explain(file *shardfile.Sealed, err error) error {
 	e, fromDuckDB := errors.AsType[*engine.Error](err)
 	switch {
-	case errors.Is(err, engine.ErrRejected), !fromDuckDB && !isCorruption(err):
+	case errors.Is(err, engine.ErrRejected), !fromDuckDB && !failure.IsCorruption(err):
 		return err // not about this file
-	case len(shardfile.RunsOf(r.runList(), file)) == 0 || r.ended.Err() != nil:
-		return errReplaced
+	case len(shardfile.RunsOf(s.head.Runs(), file)) == 0 || s.head.Ended().Err() != nil:
+		return failure.ErrReplaced
 	}
 	isFatal := fromDuckDB && e.IsFatal() && !e.IsIO()
-	info, errStat := os.Stat(s.folder(r.id).Sealed(file.SealedFile))
+	info, errStat := os.Stat(s.head.Dir().Sealed(file.SealedFile))
 	isGone := errors.Is(errStat, fs.ErrNotExist) || (errStat == nil && info.Size() != file.Bytes)
 	switch {
-	case isGone, isFatal, isCorruption(err), isMissingTable(err):
-		return s.reportBadFile(r, file, err, isFatal)
+	case isGone, isFatal, failure.IsCorruption(err), failure.IsMissingTable(err):
+		return s.reportBadFile(file, err, isFatal)
 	case e.IsOutOfMemory():
 		return err
 	}
 	// Other errors may be caused by decay in DuckDB's headers, which have no message of their own.
-	if errCheck := s.checkSealed(s.closing, r, file); errors.Is(errCheck, errBadSealed) {
+	if errCheck := s.check(s.closing, file); errors.Is(errCheck, failure.ErrBadSealed) {
 		return errCheck
 	}
-	return unreadable(r.id, errors.New(err.Error()))
+	return failure.Unreadable(s.head.ID(), errors.New(err.Error()))
 }
 
 // reportBadFile records that a sealed file is damaged, and returns the error that names its days.
-func (s *Store) reportBadFile(r *replica, file *shardfile.Sealed, cause error, isFatal bool) error {
-	d := &damage{
-		windows: shardfile.NewExtent(shardfile.RunsOf(r.runList(), file)).Overlapping(shardfile.Always),
-		cause:   fmt.Errorf("%w: %s: %s", errBadSealed, file.Name(), cause.Error()),
-	}
-	err := d.fault(r.id)
-	r.badFiles.add(file, badFile{err: err, isFatal: isFatal})
-	s.report(r, err)
+func (s *sealedSet) reportBadFile(file *shardfile.Sealed, cause error, isFatal bool) error {
+	cause = fmt.Errorf("%w: %s: %s", failure.ErrBadSealed, file.Name(), cause.Error())
+	err := new(head.Damage).WithRuns(shardfile.RunsOf(s.head.Runs(), file), cause).Fault(s.head.ID())
+	s.bad.add(file, badFile{err: err, isFatal: isFatal})
+	s.head.Report(err)
 	return err
 }
 
-// checkSealed compares a sealed file of r with its checksum, and reports it if they differ.
-func (s *Store) checkSealed(ctx context.Context, r *replica, file *shardfile.Sealed) error {
-	data := s.openSealed(r, file)
+// check compares a sealed file with its checksum, and reports it if they differ.
+func (s *sealedSet) check(ctx context.Context, file *shardfile.Sealed) error {
+	data := s.open(file)
 	_, err := copyAll(ctx, io.Discard, data)
 	return errors.Join(err, data.Close())
 }
 
-// openSealed returns the content of a sealed file of r. If that is missing or differs from its checksum, the reader
+// open returns the content of a sealed file. If that is missing or differs from its checksum, the reader
 // reports the file, and returns an error in place of io.EOF.
-func (s *Store) openSealed(r *replica, file *shardfile.Sealed) io.ReadCloser {
-	return &sealedReader{Reader: folder.ReadSealed(s.folder(r.id), file.SealedFile), store: s, replica: r, file: file}
+func (s *sealedSet) open(file *shardfile.Sealed) io.ReadCloser {
+	return &sealedReader{Reader: folder.ReadSealed(s.head.Dir(), file.SealedFile), set: s, file: file}
 }
 
 type sealedReader struct {
 	*folder.Reader
-	store   *Store
-	replica *replica
-	file    *shardfile.Sealed
+	set  *sealedSet
+	file *shardfile.Sealed
 }
 
 // Read implements io.Reader.
 func (w *sealedReader) Read(b []byte) (int, error) {
 	n, err := w.Reader.Read(b)
-	r := w.replica
-	if errors.Is(err, folder.ErrDamaged) && r.ended.Err() == nil && len(shardfile.RunsOf(r.runList(), w.file)) > 0 {
-		err = w.store.reportBadFile(r, w.file, err, false)
+	s := w.set
+	if errors.Is(err, folder.ErrDamaged) && s.head.Ended().Err() == nil && len(shardfile.RunsOf(s.head.Runs(), w.file)) > 0 {
+		err = s.reportBadFile(w.file, err, false)
 	}
 	return n, err
+}
+
+// checkIntact returns an error if the shard is known to be damaged, or lacks a sealed file.
+// Stored sums would hide that.
+func (s *sealedSet) checkIntact() error {
+	for _, f := range shardfile.BySealedFile(s.head.Runs()) {
+		if !s.head.Dir().HasSealed(f.File.SealedFile) {
+			if err := s.check(s.closing, f.File); errors.Is(err, folder.ErrDamaged) {
+				return failure.ErrReplaced // A rewrite has just removed it.
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	if d := s.allDamage(); d != nil {
+		return d.Fault(s.head.ID())
+	}
+	return nil
+}
+
+// BadBlocks describes, without blocking, the bad blocks of each shard that is known to have some.
+func (s *Store) BadBlocks() (messages []string) {
+	for _, r := range s.open() {
+		if d := r.sealed.allDamage(); d != nil {
+			messages = append(messages, d.Fault(r.id).Message())
+		}
+	}
+	slices.Sort(messages)
+	return messages
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -55,62 +57,65 @@ func (s *Store) pin(id shard.ID, files []shard.SealedFile) (unpin func()) {
 	return func() {
 		s.pins.change(id, files, -1)
 		if r, err := s.replica(id); err == nil && len(files) > 0 {
-			r.untidy.Store(true)
+			r.sealed.markUntidy()
 		}
 	}
 }
 
+// markUntidy has the next flush or step of maintenance call tidy.
+func (s *sealedSet) markUntidy() { s.untidy.Store(true) }
+
 // tidy brings the copy of the manifest up to date, and then unlinks the sealed files that nothing needs. It does
-// nothing while the head on the disk may differ from the runs of r. The caller holds the flush lock and no connection.
-func (s *Store) tidy(ctx context.Context, r *replica) error {
-	if r.needsReopening() || !r.untidy.Swap(false) {
+// nothing while the head on the disk may differ from its runs. The caller holds no connection.
+func (s *sealedSet) tidy(ctx context.Context, w head.Writer) error {
+	if w.NeedsReopening() || !s.untidy.Swap(false) {
 		return nil
 	}
-	removed, err := s.removeUnused(r)
+	removed, err := s.removeUnused()
 	if len(removed) > 0 {
 		catalogs := map[string]bool{}
 		for _, sum := range removed {
-			catalogs[(&shardfile.Sealed{SealedFile: shard.SealedFile{SHA256: sum}}).Catalog(r.id)] = true
+			catalogs[(&shardfile.Sealed{SealedFile: shard.SealedFile{SHA256: sum}}).Catalog(s.head.ID())] = true
 		}
-		s.forgetSealed(ctx, func(catalog string) bool { return catalogs[catalog] })
+		s.sessions.ForgetSealed(ctx, func(catalog string) bool { return catalogs[catalog] })
 	}
 	if err != nil {
-		r.untidy.Store(true)
-		return fmt.Errorf("remove unused sealed files: %w", diskError(err))
+		s.untidy.Store(true)
+		return fmt.Errorf("remove unused sealed files: %w", failure.OfDisk(err))
 	}
 	return nil
 }
 
-// tidyIfNeeded is tidy for a caller without the flush lock.
-func (s *Store) tidyIfNeeded(ctx context.Context, r *replica) error {
-	if !r.untidy.Load() {
+// tidyIfNeeded is tidy for a caller without the Writer.
+func (s *sealedSet) tidyIfNeeded(ctx context.Context) error {
+	if !s.untidy.Load() {
 		return nil
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return errClosedShard(r.id)
+	w, err := s.head.Lock()
+	if err != nil {
+		return err
 	}
-	return s.tidy(ctx, r)
+	defer w.Unlock()
+	return s.tidy(ctx, w)
 }
 
-func (s *Store) removeUnused(r *replica) ([][sha256.Size]byte, error) {
-	f, runs := s.folder(r.id), r.runList()
+func (s *sealedSet) removeUnused() ([][sha256.Size]byte, error) {
+	f, runs := s.head.Dir(), s.head.Runs()
 	used := shardfile.SealedFiles(runs)
 	var errCopy error
 	if len(used) > 0 || f.HasManifestCopy() {
 		// A full disk must not keep the files whose removal would free it. The copy may then list missing files.
 		errCopy = f.SaveManifestCopy(shardfile.EncodeManifest(runs))
-		if errCopy != nil && !errors.Is(diskError(errCopy), errDiskFull) {
+		if errCopy != nil && !errors.Is(failure.OfDisk(errCopy), failure.ErrDiskFull) {
 			return nil, errCopy
 		}
 	}
-	if !r.receiving.Load() {
-		_, _, durable := r.takeCut()
+	if !s.receiving.Load() {
+		durable := s.head.Durable()
 		if err := f.ForgetIncoming(durable); err != nil {
 			return nil, err
 		}
 	}
-	removed, err := f.RemoveSealed(slices.Concat(used, s.pins.of(r.id)))
+	removed, err := f.RemoveSealed(slices.Concat(used, s.pins.of(s.head.ID())))
 	return removed, errors.Join(errCopy, err)
 }

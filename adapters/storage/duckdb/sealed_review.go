@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -91,10 +92,10 @@ func (r *reviews) set(f *shardfile.Sealed, v review, runs []shardfile.Run) {
 }
 
 // reviewFile weighs a sealed file. It reads no samples.
-func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns) error {
+func (r *replica) reviewFile(ctx context.Context, f shardfile.FileRuns) error {
 	cutoffs := r.durableCutoffs()
-	v, _ := r.reviews.of(f, versionOf(cutoffs))
-	source := s.sourceOf(r, f.Runs)
+	v, _ := r.sealed.reviews.of(f, versionOf(cutoffs))
+	source := r.sourceOf(f.Runs)
 	v.Live = 0
 	masked := int64(0) // samples of users' metrics
 	err := source.EachLiveDay(ctx, func(_ *shardfile.Run, t, all shardfile.DayTotal) {
@@ -105,15 +106,14 @@ func (s *Store) reviewFile(ctx context.Context, r *replica, f shardfile.FileRuns
 			masked += all.Samples - t.Samples
 		}
 	})
-	s.forgetSealed(ctx, func(catalog string) bool { // Only queries are likely to read a file again soon.
-		return catalog == f.File.Catalog(r.id) && s.heldSession().attached.users[catalog] == 0
-	})
+	// Only queries are likely to read a file again soon.
+	r.sealed.sessions.DetachIdle(ctx, func(catalog string) bool { return catalog == f.File.Catalog(r.id) })
 	v.HasDeleted = masked > 0
-	if errors.Is(err, errBadSealed) { // It is reported. A rewrite may not need the damaged part.
+	if errors.Is(err, failure.ErrBadSealed) { // It is reported. A rewrite may not need the damaged part.
 		v.Live, v.HasDeleted, err = f.File.Weight, true, nil
 	}
 	if err == nil {
-		r.reviews.set(f.File, v, r.runList())
+		r.sealed.reviews.set(f.File, v, r.head.Runs())
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (r *replica) eraseBacklog(files []shardfile.FileRuns) (bytes int64) {
 	}
 	version := versionOf(r.durableCutoffs())
 	for _, f := range files {
-		if v, isCurrent := r.reviews.of(f, version); v.HasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
+		if v, isCurrent := r.sealed.reviews.of(f, version); v.HasDeleted || (!isCurrent && r.deletesUsersSamples(f)) {
 			bytes += f.File.Bytes
 		}
 	}
@@ -153,14 +153,14 @@ func (r *replica) deletesUsersSamples(f shardfile.FileRuns) bool {
 // Upkeep returns, without blocking, the sealed files of all shards and the work that waits.
 func (s *Store) Upkeep() (u cluster.Upkeep) {
 	for _, r := range s.open() {
-		files := shardfile.BySealedFile(r.runList())
+		files := shardfile.BySealedFile(r.head.Runs())
 		u.SealedFiles += len(files)
 		for _, f := range files {
 			u.SealedBytes += f.File.Bytes
 		}
 		u.SealBacklogBytes += s.stateOf(r).SealBacklog()
 		u.EraseBacklogBytes += r.eraseBacklog(files)
-		u.ScrubbedBytes += r.scrub.checkedBytes(files)
+		u.ScrubbedBytes += r.sealed.scrub.checkedBytes(files)
 	}
 	return u
 }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -24,14 +24,14 @@ func (s *Store) ReceiveSnapshot(_ context.Context, id shard.ID, manifest []byte)
 	if err != nil {
 		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, err)
 	}
-	if !r.receiving.CompareAndSwap(false, true) {
+	if !r.sealed.receiving.CompareAndSwap(false, true) {
 		return nil, fault.Newf(fault.Conflict, "snapshot_receiving",
 			"a snapshot of shard %d is being received already", id)
 	}
 	w := &receiver{store: s, replica: r, manifest: m}
 	if err := w.begin(); err != nil {
-		r.receiving.Store(false)
-		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, diskError(err))
+		r.sealed.receiving.Store(false)
+		return nil, fmt.Errorf("receive snapshot of shard %d: %w", id, failure.OfDisk(err))
 	}
 	return w, nil
 }
@@ -42,13 +42,16 @@ func (s *Store) ReceivedSnapshot(_ context.Context, id shard.ID) (outbound.Shard
 	if err != nil {
 		return outbound.ShardSnapshot{}, false, err
 	}
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	w, ok, err := s.folder(id).Received()
-	if err != nil || !ok || w.Generation == r.generation {
+	w, err := r.head.Lock()
+	if err != nil {
 		return outbound.ShardSnapshot{}, false, err
 	}
-	return w.Manifest.Describe(), true, nil
+	defer w.Unlock()
+	received, ok, err := s.folder(id).Received()
+	if err != nil || !ok || received.Generation == w.Generation() {
+		return outbound.ShardSnapshot{}, false, err
+	}
+	return received.Manifest.Describe(), true, nil
 }
 
 // InstallSnapshot implements outbound.Snapshots. The received file has its final name already; installing it
@@ -63,74 +66,65 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	if err != nil {
 		return outbound.AppliedState{}, err
 	}
-	old.flush.Lock()
-	defer old.flush.Unlock()
-	if old.retired {
-		return outbound.AppliedState{}, errClosedShard(id)
+	w, err := old.head.Lock()
+	if err != nil {
+		return outbound.AppliedState{}, err
 	}
-	state, err := s.install(running, old, manifest)
+	defer w.Unlock()
+	state, err := s.install(running, old, w, manifest)
 	if err != nil {
 		return outbound.AppliedState{}, fmt.Errorf("install snapshot of shard %d: %w", id, err)
 	}
 	if r, err := s.replica(id); err == nil {
-		_ = s.tidyIfNeeded(running, r) // as after a flush
+		_ = r.sealed.tidyIfNeeded(running) // as after a flush
 	}
 	return state, nil
 }
 
-// install replaces old by the received snapshot. The caller holds the flush lock of old.
-func (s *Store) install(ctx context.Context, old *replica, manifest []byte) (outbound.AppliedState, error) {
+// install replaces old by the received snapshot. w is the Writer of old.
+func (s *Store) install(ctx context.Context, old *replica, w head.Writer, manifest []byte) (outbound.AppliedState, error) {
 	none := outbound.AppliedState{}
 	m, err := snapshot.DecodeFor(manifest, snapshot.FormatDuckDB, old.id)
 	if err != nil {
 		return none, err
 	}
 	f := s.folder(old.id)
-	w, ok, err := f.Received()
+	received, ok, err := f.Received()
 	if err != nil {
 		return none, err
 	}
-	if !ok || w.Manifest != m || w.Generation == old.generation {
+	if !ok || received.Manifest != m || received.Generation == w.Generation() {
 		return none, fault.Newf(fault.NotFound, "snapshot_gone", "no such snapshot of shard %d was received", old.id)
 	}
-	r, state, err := s.prepare(ctx, old.id, w)
+	r, state, err := s.prepare(ctx, old.id, received)
 	if err != nil {
 		return none, err
 	}
-	if err := f.Activate(w.Generation); err != nil {
-		old.unsynced.Store(true) // Either file may be valid after a crash, until the pointer is written again.
-		return none, errors.Join(err, s.detachFile(r))
+	if err := w.Supersede(received.Generation); err != nil {
+		return none, errors.Join(err, r.head.Detach(s.closing))
 	}
 	s.mu.Lock()
 	s.mu.shards[old.id] = r
 	s.mu.Unlock()
 
-	s.retire(old)
+	s.retire(old, w)
 	s.snapshots.ReleaseAll(old.id)
-	_ = s.detachFile(old) // A failure does not affect the new content.
-	f.FinishInstall(w.Generation)
-	r.untidy.Store(f.HasLeftovers() || f.HasManifestCopy())
+	_ = w.Detach(s.closing) // A failure does not affect the new content.
+	f.FinishInstall(received.Generation)
+	if f.HasLeftovers() || f.HasManifestCopy() {
+		r.sealed.markUntidy()
+	}
 	return state, nil
 }
 
 // prepare attaches the file of a received snapshot in addition to the shard's own.
 func (s *Store) prepare(
-	ctx context.Context, id shard.ID, w folder.Received,
+	ctx context.Context, id shard.ID, received folder.Received,
 ) (r *replica, state outbound.AppliedState, err error) {
 	for attempt := 1; ; attempt++ {
 		r = s.newReplica(id)
-		r.setGeneration(w.Generation)
-		err = s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-			state, err = s.attach(ctx, c, r, s.folder(id))
-			if err == nil && (state.Index != w.Manifest.Index || state.Term != w.Manifest.Term) {
-				err = corrupt(id, shardfile.ErrContent)
-			}
-			if err != nil {
-				return errors.Join(err, shardfile.Detach(ctx, c, r.catalog))
-			}
-			return nil
-		}, r)
-		if !errors.Is(err, errReplaced) || attempt == attemptsMax {
+		err = r.head.OpenReceived(ctx, received, s.loader(r, &state))
+		if !errors.Is(err, failure.ErrReplaced) || attempt == failure.AttemptsMax {
 			return r, state, err
 		}
 	}

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -41,15 +41,15 @@ func (s *Store) MakeSnapshot(ctx context.Context, id shard.ID) (outbound.ShardSn
 	}
 	r.snapshots.Lock()
 	defer r.snapshots.Unlock()
-	if d := r.allDamage(); d != nil {
-		return outbound.ShardSnapshot{}, d.fault(id)
+	if d := r.sealed.allDamage(); d != nil {
+		return outbound.ShardSnapshot{}, d.Fault(id)
 	}
 	made, err := s.makeSnapshot(running, r)
-	if isCorruption(err) {
-		err = s.locateDamage(running, forQueries, err, r)
+	if failure.IsCorruption(err) {
+		err = r.head.LocateDamage(running, session.Queries, err)
 	}
 	if err != nil {
-		s.checkCorrupt(r, err)
+		r.head.CheckCorrupt(err)
 		return outbound.ShardSnapshot{}, fmt.Errorf("make snapshot of shard %d: %w", id, err)
 	}
 	return made, nil
@@ -61,11 +61,11 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 	if err != nil || made.Manifest != nil {
 		return made, err
 	}
-	if err := s.clearFreeBlocks(ctx, r, path); err != nil {
+	if err := r.head.PunchCopy(ctx, path); err != nil {
 		unpin()
 		return outbound.ShardSnapshot{}, errors.Join(err, lockedfs.Remove(path))
 	}
-	state, runs, err := s.inspect(ctx, r, path)
+	state, runs, err := r.head.InspectCopy(ctx, path)
 	m := snapshot.Manifest{Format: snapshot.FormatDuckDB, Shard: r.id, Index: state.Index, Term: state.Term}
 	if err == nil {
 		m.SHA256, m.Bytes, err = sumFile(ctx, path)
@@ -74,8 +74,9 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 		unpin()
 		return outbound.ShardSnapshot{}, errors.Join(err, lockedfs.Remove(path))
 	}
-	return s.snapshots.Add(m.WithSealed(shardfile.SealedFiles(runs)), state, shardfile.RowsOf(runs), snapshot.Source{
-		Open: func(sealed []shard.SealedFile) (io.ReadCloser, error) { return s.openSnapshot(r, path, sealed) },
+	m = m.WithSealed(shardfile.SealedFiles(runs))
+	return s.snapshots.Add(m, state.AppliedState, shardfile.RowsOf(runs), snapshot.Source{
+		Open: func(sealed []shard.SealedFile) (io.ReadCloser, error) { return r.openSnapshot(path, sealed) },
 		Remove: func() {
 			_ = lockedfs.Remove(path) // If it fails, the next opening of the shard removes the copy.
 			unpin()
@@ -84,16 +85,16 @@ func (s *Store) makeSnapshot(ctx context.Context, r *replica) (outbound.ShardSna
 }
 
 // openSnapshot returns sealed files of r, followed by the copy of its head at path.
-func (s *Store) openSnapshot(r *replica, path string, sealed []shard.SealedFile) (io.ReadCloser, error) {
-	head, err := os.Open(path)
+func (r *replica) openSnapshot(path string, sealed []shard.SealedFile) (io.ReadCloser, error) {
+	copied, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	var files []io.ReadCloser
 	for _, file := range sealed {
-		files = append(files, s.openSealed(r, &shardfile.Sealed{SealedFile: file}))
+		files = append(files, r.sealed.open(&shardfile.Sealed{SealedFile: file}))
 	}
-	return folder.Concat(append(files, head)...), nil
+	return folder.Concat(append(files, copied)...), nil
 }
 
 // copyAndPin copies the head of r to path, and pins its sealed files. If a snapshot of the same state already exists,
@@ -101,12 +102,12 @@ func (s *Store) openSnapshot(r *replica, path string, sealed []shard.SealedFile)
 func (s *Store) copyAndPin(
 	ctx context.Context, r *replica, path string,
 ) (unpin func(), kept outbound.ShardSnapshot, err error) {
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return nil, kept, errClosedShard(r.id)
+	w, err := r.head.Lock()
+	if err != nil {
+		return nil, kept, err
 	}
-	_, _, durable := r.takeCut()
+	defer w.Unlock()
+	durable := w.Durable()
 	if durable == 0 {
 		return nil, kept, errNothingDurable
 	}
@@ -116,21 +117,18 @@ func (s *Store) copyAndPin(
 	if err := s.snapshots.EnsureCapacity(r.id); err != nil {
 		return nil, kept, err
 	}
-	if err := s.reopen(ctx, r); err != nil { // A failed write may have torn blocks.
+	if err := w.Reopen(ctx); err != nil { // A failed write may have torn blocks.
 		return nil, kept, err
 	}
-	if err := s.copyFile(ctx, r, path); err != nil {
+	if err := s.copyFile(ctx, w, path); err != nil {
 		return nil, kept, err
 	}
-	return s.pin(r.id, shardfile.SealedFiles(r.runList())), kept, nil
+	return s.pin(r.id, shardfile.SealedFiles(r.head.Runs())), kept, nil
 }
 
-// copyFile copies the head of r to path. The caller holds the flush lock.
-func (s *Store) copyFile(ctx context.Context, r *replica, path string) error {
-	// The file must not be detached or replaced meanwhile.
-	r.file.RLock()
-	defer r.file.RUnlock()
-	from, err := os.Open(s.folder(r.id).File(r.generation))
+// copyFile copies the head to path.
+func (s *Store) copyFile(ctx context.Context, w head.Writer, path string) error {
+	from, err := os.Open(w.Path())
 	if err != nil {
 		return err
 	}
@@ -148,7 +146,7 @@ func (s *Store) copyFile(ctx context.Context, r *replica, path string) error {
 	}
 	_, err = copyAll(ctx, to, from)
 	if err = errors.Join(err, to.Close()); err != nil {
-		return errors.Join(diskError(err), lockedfs.Remove(path))
+		return errors.Join(failure.OfDisk(err), lockedfs.Remove(path))
 	}
 	return nil
 }
@@ -189,71 +187,9 @@ func (s *Store) checkDiskSpace(bytes int64) error {
 		return err
 	}
 	if free-bytes < s.options.DiskFreeBytesMin {
-		return errDiskFull
+		return failure.ErrDiskFull
 	}
 	return nil
-}
-
-// inspect reads the whole file at path, a copy of a head of shard r.id, and returns its state and its runs.
-// It returns Corrupt if any data in it is corrupt.
-func (s *Store) inspect(ctx context.Context, r *replica, path string) (outbound.AppliedState, []shardfile.Run, error) {
-	var state shardfile.State
-	var runs []shardfile.Run
-	err := s.withCopy(ctx, r, path,
-		func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) (err error) {
-			state, err = shardfile.Verify(ctx, c, probe.catalog, format)
-			if err == nil {
-				runs, err = shardfile.LoadRuns(ctx, c, probe.catalog)
-			}
-			return err
-		})
-	return state.AppliedState, runs, err
-}
-
-// clearBytesMin is the free space of a head from which listing its blocks pays.
-const clearBytesMin = 4 << 20
-
-// clearFreeBlocks turns the free blocks in a copy of the head of r into holes. They hold what compactions and seals
-// have left behind, which an incremental backup would upload. The evidence is that of punchFreeBlocks.
-func (s *Store) clearFreeBlocks(ctx context.Context, r *replica, path string) error {
-	if r.space.Load().Free < clearBytesMin {
-		return nil
-	}
-	var used map[int64]bool
-	var file *plan.Space
-	err := s.withCopy(ctx, r, path,
-		func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) (err error) {
-			used, err = shardfile.UsedBlocks(ctx, c, probe.catalog, format)
-			if err == nil {
-				err = probe.measure(ctx, c)
-			}
-			file = probe.space.Load()
-			return err
-		})
-	if err != nil || int64(len(used))*folder.BlockBytes != file.Used() {
-		return err
-	}
-	return folder.ReleaseBlocks(path, file.Bytes/folder.BlockBytes, used)
-}
-
-// withCopy calls use while the file at path, a copy of a head of shard r.id, is attached as probe.
-func (s *Store) withCopy(
-	ctx context.Context, r *replica, path string,
-	use func(ctx context.Context, c *engine.Conn, probe *replica, format shardfile.Format) error,
-) error {
-	probe := &replica{id: r.id, catalog: "look" + strconv.FormatUint(s.serial.Add(1), 10), measuring: &s.measuring}
-	return s.with(ctx, forFlushes, func(ctx context.Context, c *engine.Conn) error {
-		err := shardfile.Attach(ctx, c, path, probe.catalog, "READ_ONLY")
-		var format shardfile.Format
-		if err == nil {
-			format, err = shardfile.CheckIdentity(ctx, c, probe.catalog, s.options.Cluster, probe.id)
-		}
-		if err == nil {
-			err = use(ctx, c, probe, format)
-		}
-		err = asCorrupt(ctx, r.id, err)
-		return errors.Join(err, probe.detach(ctx, c))
-	}, probe)
 }
 
 // OpenSnapshot implements outbound.Snapshots.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
@@ -46,18 +47,18 @@ func (w *receiver) begin() error {
 // findMissing protects the snapshot's sealed files from removal, and then lists those that are not here or damaged.
 func (w *receiver) findMissing(sealed []shard.SealedFile) error {
 	r := w.replica
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return errClosedShard(r.id)
+	writer, err := r.head.Lock()
+	if err != nil {
+		return err
 	}
+	defer writer.Unlock()
 	if err := w.folder().SetIncoming(w.manifest); err != nil {
 		return err
 	}
-	r.untidy.Store(true)
-	_ = w.store.tidy(w.store.closing, r) // It frees the space of an earlier transfer from another replica.
+	r.sealed.markUntidy()
+	_ = r.sealed.tidy(w.store.closing, writer) // It frees the space of an earlier transfer from another replica.
 	for _, file := range sealed {
-		if _, isBad := r.badFiles.get(&shardfile.Sealed{SealedFile: file}); isBad || !w.folder().HasSealed(file) {
+		if _, isBad := r.sealed.bad.get(&shardfile.Sealed{SealedFile: file}); isBad || !w.folder().HasSealed(file) {
 			w.left = append(w.left, file)
 		}
 	}
@@ -89,11 +90,11 @@ func (w *receiver) Write(b []byte) (written int, err error) {
 			err = w.keepSealed()
 		}
 		if err != nil {
-			return written, diskError(err)
+			return written, failure.OfDisk(err)
 		}
 	}
 	n, err := w.checker.Write(b)
-	return written + n, diskError(err)
+	return written + n, failure.OfDisk(err)
 }
 
 // keepSealed gives a complete sealed file its name, and begins the next file.
@@ -109,14 +110,14 @@ func (w *receiver) keepSealed() error {
 		return err
 	}
 	// It may replace a damaged file that is still attached.
-	w.store.forgetSealed(w.store.closing, func(catalog string) bool { return catalog == file.Catalog(w.replica.id) })
+	w.store.sessions.ForgetSealed(w.store.closing, func(catalog string) bool { return catalog == file.Catalog(w.replica.id) })
 	w.left = w.left[1:]
 	return w.open()
 }
 
 // Abort implements outbound.SnapshotWriter.
 func (w *receiver) Abort() error {
-	defer w.replica.receiving.Store(false)
+	defer w.replica.sealed.receiving.Store(false)
 	_ = w.file.Close() // Its content is discarded.
 	if err := lockedfs.Remove(w.folder().Receiving()); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -135,7 +136,7 @@ func (w *receiver) Commit(ctx context.Context) error {
 		_ = w.Abort() // If the file already has its final name but no marker file, the next Open removes it.
 		return fmt.Errorf("receive snapshot of shard %d: %w", w.replica.id, err)
 	}
-	w.replica.receiving.Store(false)
+	w.replica.sealed.receiving.Store(false)
 	return nil
 }
 
@@ -147,25 +148,25 @@ func (w *receiver) commit(ctx context.Context) error {
 		return err
 	}
 	if err := errors.Join(w.file.Sync(), w.file.Close()); err != nil {
-		return diskError(err)
+		return failure.OfDisk(err)
 	}
-	state, runs, err := w.store.inspect(ctx, w.replica, w.file.Name())
+	state, runs, err := w.replica.head.InspectCopy(ctx, w.file.Name())
 	if err != nil {
 		return err
 	}
 	if state.Index != w.manifest.Index || state.Term != w.manifest.Term {
-		return corrupt(w.replica.id, fmt.Errorf("the snapshot is at %d/%d, its manifest says %d/%d: %w",
+		return failure.Corrupt(w.replica.id, fmt.Errorf("the snapshot is at %d/%d, its manifest says %d/%d: %w",
 			state.Term, state.Index, w.manifest.Term, w.manifest.Index, shardfile.ErrContent))
 	}
 	if !slices.Equal(shardfile.SealedFiles(runs), w.manifest.Sealed()) {
-		return corrupt(w.replica.id,
+		return failure.Corrupt(w.replica.id,
 			fmt.Errorf("the snapshot lists other sealed files than its manifest: %w", shardfile.ErrContent))
 	}
 	r := w.replica
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return errClosedShard(r.id)
+	writer, err := r.head.Lock()
+	if err != nil {
+		return err
 	}
-	return w.folder().Accept(w.manifest, r.generation)
+	defer writer.Unlock()
+	return w.folder().Accept(w.manifest, writer.Generation())
 }

@@ -11,17 +11,15 @@
 //	admission.go, flush.go, delete.go   the write path: admission control, flushes, deletions
 //	ended.go                            the index of ended series
 //	query.go, statement.go              the read path: retries and SQL statements; package read has the rest
-//	compaction*.go, readguard.go        compaction, and how readers detect removed rows
-//	seal_plan.go, seal.go               moving runs to sealed files, and rewriting those
-//	sealed_*.go, scrub.go               attaching, weighing, checking and removing sealed files
+//	compaction.go, seal.go              executing the steps of maintenance
+//	sealed*.go, scrub.go                reading, weighing, checking and removing sealed files
 //	snapshot_*.go, digest*.go, walk.go  snapshots for other nodes, content checksums
-//	write.go, reopen.go, damage.go      what all writes share, I/O errors, bad blocks
-//	reattach.go                         releasing the memory that DuckDB holds for a file
-//	session.go, errors.go, destroy.go   failures of DuckDB, classification of errors, removal
+//	usage.go, destroy.go                measuring and removing a shard
 //
-// Sub-packages: engine calls DuckDB, shardfile defines and modifies the tables of a file, folder manages a shard's
-// directory, read executes queries, and cache holds data for them. DESIGN.md explains the design and lists the lock
-// order.
+// Sub-packages: plan decides the next step of maintenance, head owns the file that changes, and session the DuckDB
+// instance, which engine calls. shardfile defines and modifies the tables of a file, folder manages a shard's directory,
+// failure classifies errors, read executes queries, and cache holds data for them. DESIGN.md explains the design and
+// lists the lock order.
 package duckdb
 
 import (
@@ -35,13 +33,14 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/snapshot"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -59,10 +58,13 @@ const (
 	CacheBytesMaxDefault    = 256 << 20
 	SealBytesDefault        = plan.SealBytesDefault
 	rewriteFreeBytesMin     = 256 << 10
+	reattachBytesMin        = 32 << 20
 )
 
-// flushesMax bounds concurrent flushes. Each needs a connection, and as much of the buffer pool as it writes.
-const flushesMax = 2
+// statementThreads is 1, so a statement runs on its caller's thread. With more, the caller of an insert spins while
+// another thread inserts, which took 7 % of the CPU time of a bulk load. Large queries run several statements at once
+// instead; see inParallel.
+const statementThreads = 1
 
 // Options configure a Store. Directory, Cluster and Features are required; elsewhere zero means the default.
 type Options struct {
@@ -146,17 +148,6 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// format returns the newest format that files may currently use.
-func (o Options) format() shardfile.Format {
-	if o.Features.Enabled(cluster.RecordChunks) {
-		return shardfile.FormatRecords
-	}
-	if o.Features.Enabled(cluster.Chunks) {
-		return shardfile.FormatChunks
-	}
-	return shardfile.FormatPlain
-}
-
 func setDefault[T ~int | ~int64](v *T, to T) {
 	if *v <= 0 {
 		*v = to
@@ -168,6 +159,8 @@ type Store struct {
 	memtable.Numbering
 
 	options      Options
+	heads        head.Options
+	sessions     *session.Manager
 	snapshots    *snapshot.Registry
 	serial       atomic.Uint64 // makes temporary names unique
 	bytes        atomic.Int64  // memory of recent samples, all shards
@@ -182,18 +175,6 @@ type Store struct {
 	close   context.CancelCauseFunc
 	running sync.WaitGroup // operations started by begin
 
-	// measuring is read-locked while a file is measured, for which DuckDB holds on to all files. One that is detached
-	// meanwhile stays open, and cannot be attached again.
-	measuring sync.RWMutex
-
-	reopening sync.Mutex // one restart of DuckDB at a time
-	engine    struct {
-		sync.RWMutex // read-locked while a connection is used; lock order: see DESIGN.md
-		session      *session
-		failed       error     // the reason why there is no session
-		restarts     int       // consecutive restarts less than restartResetAfter apart
-		restartedAt  time.Time // time of the last one
-	}
 	mu struct {
 		sync.RWMutex
 		closed bool
@@ -225,16 +206,30 @@ func New(options Options) (*Store, error) {
 	if err := folder.RemoveDestroyed(shards); err != nil {
 		return nil, err
 	}
-	e, err := newSession(o)
-	if err != nil {
-		return nil, err
-	}
 	s := &Store{
 		options: o, snapshots: snapshot.NewRegistry(), short: make(chan struct{}, 1),
 	}
 	s.reader = s.newReader()
 	s.Numbering = s.table
-	s.engine.session = e
+	s.sessions, err = session.New(session.Options{
+		Engine: engine.Options{
+			Directory: shards, TempDirectory: temp, TempBytesMax: o.TempBytesMax,
+			MemoryBytesMax: o.MemoryBytesMax, Threads: statementThreads, Fault: o.fault,
+		},
+		QueriesMax: o.QueriesMax, OnShrunk: o.Shrunk,
+		OnRestart: func() {
+			for _, r := range s.open() {
+				r.head.Invalidate()
+			}
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.heads = head.Options{
+		Sessions: s.sessions, Cluster: o.Cluster, Features: o.Features, Disk: o.Disk, OnlyReplica: o.OnlyReplica,
+		ReattachBytesMin: o.reattachFrom, Now: o.now, OnCorrupt: s.reportCorrupt,
+	}
 	s.closing, s.close = context.WithCancelCause(context.Background())
 	s.mu.shards = map[shard.ID]*replica{}
 	s.mu.freed = make(chan struct{})
@@ -254,11 +249,7 @@ func (s *Store) Close() error {
 	s.close(errClosed)
 	s.running.Wait()
 	s.snapshots.Close()
-	s.engine.Lock()
-	defer s.engine.Unlock()
-	if s.engine.session != nil {
-		s.engine.session.close()
-	}
+	s.sessions.Close()
 	return nil
 }
 

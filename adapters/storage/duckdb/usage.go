@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
@@ -21,23 +21,15 @@ import (
 // dead rows of sealed files. It divides that of a file among its runs by their samples.
 func (s *Store) Usage() (usage archive.Usage) {
 	for _, r := range s.open() {
-		for _, f := range shardfile.ByFile(r.runList()) {
-			bytes := r.usedBytes()
+		for _, f := range shardfile.ByFile(r.head.Runs()) {
+			bytes := bytesize.Size(r.head.Space().Live())
 			if f.File != nil {
-				bytes = bytesize.Size(r.reviews.last(f.File).LiveBytes(f.File))
+				bytes = bytesize.Size(r.sealed.reviews.last(f.File).LiveBytes(f.File))
 			}
 			usage = append(usage, divideBySamples(bytes, f.Runs)...)
 		}
 	}
 	return usage
-}
-
-func (r *replica) usedBytes() bytesize.Size {
-	measured := r.space.Load()
-	if measured == nil {
-		return 0
-	}
-	return bytesize.Size(measured.Used() - measured.Deleted)
 }
 
 // Measure vacuums the file of a shard and breaks down its blocks in use, without deleted rows. It reads the samples
@@ -55,13 +47,13 @@ func (s *Store) Measure(
 	if err != nil {
 		return b, err
 	}
-	defer s.shrink(running)
-	r.sealing.Lock() // A seal would move runs between the two measurements.
-	defer r.sealing.Unlock()
+	defer s.sessions.Shrink(running)
+	r.maintaining.Lock() // A seal would move runs between the two measurements.
+	defer r.maintaining.Unlock()
 	if b, err = s.breakDown(running, r, policy, int64(future.Start())); err != nil {
 		return b, fmt.Errorf("measure shard %d: %w", id, err)
 	}
-	sealed, err := s.breakDownSealed(running, r, policy, future)
+	sealed, err := r.breakDownSealed(running, policy, future)
 	if err != nil {
 		return b, fmt.Errorf("measure shard %d: %w", id, err)
 	}
@@ -70,13 +62,13 @@ func (s *Store) Measure(
 
 // breakDownSealed weighs what the sealed files of r have of samples that are neither masked nor expired. Counting the
 // others would make a size limit expire further days until their files are rewritten.
-func (s *Store) breakDownSealed(
-	ctx context.Context, r *replica, policy metric.RetentionPolicy, future archive.Day,
+func (r *replica) breakDownSealed(
+	ctx context.Context, policy metric.RetentionPolicy, future archive.Day,
 ) (b archive.Breakdown, err error) {
 	series, cutoffs := r.table.Series(), shardfile.Cutoffs(r.table.Cutoffs())
 	days := map[archive.Day]float64{}
 	var inFuture, forever float64
-	err = s.sourceOf(r, r.runList()).EachLiveDay(ctx, func(run *shardfile.Run, t, _ shardfile.DayTotal) {
+	err = r.sourceOf(r.head.Runs()).EachLiveDay(ctx, func(run *shardfile.Run, t, _ shardfile.DayTotal) {
 		bytes := float64(t.Bytes) * float64(run.File.Bytes) / float64(max(1, run.File.Weight))
 		switch {
 		case !series.HasMetric(t.Metric) || int64((t.Day+1).Start()) <= cutoffs.Of(t.Metric):
@@ -98,63 +90,40 @@ func (s *Store) breakDownSealed(
 func (s *Store) breakDown(
 	ctx context.Context, r *replica, policy metric.RetentionPolicy, futureFrom int64,
 ) (b archive.Breakdown, err error) {
-	r.flush.Lock()
-	defer r.flush.Unlock()
-	if r.retired {
-		return b, errors.New("it was closed")
-	}
-	if err := s.reopen(ctx, r); err != nil {
+	w, err := r.head.Lock()
+	if err != nil {
 		return b, err
 	}
-	if err := s.vacuum(ctx, r); err != nil {
+	defer w.Unlock()
+	if err := w.Reopen(ctx); err != nil {
 		return b, err
 	}
-	if d := r.allDamage(); d != nil {
-		return b, d.fault(r.id)
+	if err := s.vacuum(ctx, r, w); err != nil {
+		return b, err
 	}
-	runs := r.headRuns()
+	if d := r.sealed.allDamage(); d != nil {
+		return b, d.Fault(r.id)
+	}
+	runs := r.head.OwnRuns()
 	var future, forever shardfile.Weight
-	err = s.withFiles(ctx, forCompactions, []*replica{r}, func(ctx context.Context, c *engine.Conn) (err error) {
-		scale := shardfile.Scale{Conn: c, Database: r.catalog, Runs: runs}
-		if err := r.measureDeleted(ctx, scale); err != nil {
-			return err
-		}
+	err = w.Weigh(ctx, func(ctx context.Context, scale shardfile.Scale) (err error) {
 		if future, err = scale.From(ctx, futureFrom); err != nil {
 			return err
 		}
 		forever, err = scale.MetricsBefore(ctx, futureFrom, policy.KeepsForever)
 		return err
 	})
-	if isCorruption(err) {
-		err = s.locateDamage(ctx, forCompactions, err, r)
-	}
 	if err != nil {
 		return b, err
 	}
 	for i, run := range runs {
 		runs[i].Rows -= future.SamplesIn(run) + forever.SamplesIn(run)
 	}
-	used := r.usedBytes()
+	used := bytesize.Size(r.head.Space().Live())
 	b.Future = min(used, bytesize.Size(future.Bytes))
 	b.Forever = min(used-b.Future, bytesize.Size(forever.Bytes))
 	b.History = divideBySamples(used-b.Future-b.Forever, runs)
 	return b, nil
-}
-
-// measureDeleted updates the deleted part of the replica's space. The caller holds the flush lock.
-func (r *replica) measureDeleted(ctx context.Context, scale shardfile.Scale) error {
-	measured := r.space.Load()
-	if measured == nil || measured.IsVacuumed() {
-		return nil
-	}
-	live, err := scale.LiveBytes(ctx, r.fileFormat(), folder.BlockBytes)
-	if err != nil {
-		return err
-	}
-	next := *measured
-	next.Deleted = max(next.Used()-live, 0)
-	r.space.Store(&next)
-	return nil
 }
 
 func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.Usage) {
@@ -171,25 +140,25 @@ func divideBySamples(bytes bytesize.Size, runs []shardfile.Run) (usage archive.U
 }
 
 // vacuum frees the deleted rows of a small, intact file, as far as the disk has space for that. DuckDB frees only whole
-// row groups, and in a small file one of them holds many days. The caller holds the flush lock.
-func (s *Store) vacuum(ctx context.Context, r *replica) error {
-	measured, runs := r.space.Load(), r.headRuns()
-	if measured == nil || measured.IsVacuumed() || r.damage.Load() != nil || shardfile.RowsOf(runs) > plan.CopiedRowsMax {
+// row groups, and in a small file one of them holds many days.
+func (s *Store) vacuum(ctx context.Context, r *replica, w head.Writer) error {
+	measured, runs := r.head.Space(), r.head.OwnRuns()
+	if measured.IsVacuumed() || r.head.Damage() != nil || shardfile.RowsOf(runs) > plan.CopiedRowsMax {
 		return nil
 	}
-	if s.stateOf(r).HasFailedFlush() || r.unsynced.Load() {
+	if s.stateOf(r).HasFailedFlush() || w.NeedsReopening() {
 		return errors.New("its last write has failed")
 	}
-	step := func(ctx context.Context, c *engine.Conn) error {
+	step := func(ctx context.Context, l session.Lease) error {
 		if !s.stateOf(r).CanCopyHead() {
-			return s.releaseInPlace(ctx, c, r)
+			return w.PunchHoles(ctx, l)
 		}
-		return s.rewriteFile(ctx, c, r, plan.Step{Kind: plan.RewriteHead})
+		return s.rewriteHead(ctx, w, l, plan.Step{Kind: plan.RewriteHead})
 	}
-	if err := s.writeFile(ctx, r, fileWrite{connections: forCompactions, run: step}); err != nil {
+	if err := w.Write(ctx, head.Job{Pool: session.Compactions, Run: step}); err != nil {
 		return err
 	}
-	if r.space.Load().Busy {
+	if r.head.Space().Busy {
 		return errors.New("its deleted rows are not freed yet")
 	}
 	return nil

@@ -23,7 +23,6 @@ type visitor interface {
 // walker passes pinned content to a visitor: rows up to the durable generation, series by series in the order of the
 // files, merged with the samples in memory, which are all later in the log.
 type walker struct {
-	store   *Store
 	replica *replica
 	pinned  *memtable.Pinned
 	to      visitor
@@ -89,7 +88,7 @@ func (w *walker) walkPart(ctx context.Context, part shardfile.Source) error {
 	evicted = slices.DeleteFunc(evicted, w.pinned.Series().Has)
 	w.evicted = nil
 	w.readKeys = func() (map[catalog.SeriesID]string, error) {
-		return w.store.sourceOf(w.replica, nil).Keys(ctx, w.replica.fileFormat(), evicted)
+		return w.replica.sourceOf(nil).Keys(ctx, w.replica.head.Format(), evicted)
 	}
 	var sorter shardfile.Sorter
 	for i := 0; i < len(series) && err == nil; i++ {

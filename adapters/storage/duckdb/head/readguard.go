@@ -1,4 +1,4 @@
-package duckdb
+package head
 
 import (
 	"context"
@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
 )
 
 // readGuard lets readers of a shard file detect commits that remove rows: compactions, deletions, replaced samples and
@@ -50,7 +53,7 @@ func (w *readGuard) remove(ctx context.Context, commit func() error) error {
 // readers that called hold, but only until ctx is canceled: the caller has a connection, and after a fatal error of
 // DuckDB such a reader waits until all connections are released.
 func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
-	if !tryUntil(ctx, w.commits.TryLock) {
+	if !TryUntil(ctx, w.commits.TryLock) {
 		return context.Cause(ctx)
 	}
 	w.sequence.Add(1)
@@ -60,7 +63,7 @@ func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 
 // reindex is rearrange for a commit that removes only rows of ended series, on which queries depend, but no digest.
 func (w *readGuard) reindex(ctx context.Context, commit func() error) error {
-	if !tryUntil(ctx, w.commits.TryLock) {
+	if !TryUntil(ctx, w.commits.TryLock) {
 		return context.Cause(ctx)
 	}
 	w.indexes.Add(1)
@@ -88,11 +91,11 @@ func (w *readGuard) end() {
 	w.commits.Unlock()
 }
 
-// tryInterval is the time between two tries of tryUntil.
+// tryInterval is the time between two tries of TryUntil.
 const tryInterval = 5 * time.Millisecond
 
-// tryUntil calls try until it succeeds or ctx is canceled, and reports whether it did.
-func tryUntil(ctx context.Context, try func() bool) bool {
+// TryUntil calls try until it succeeds or ctx is canceled, and reports whether it did.
+func TryUntil(ctx context.Context, try func() bool) bool {
 	if try() {
 		return true
 	}
@@ -113,19 +116,44 @@ func tryUntil(ctx context.Context, try func() bool) bool {
 // bump makes running reads retry after a change that was made under another lock.
 func (w *readGuard) bump() { w.sequence.Add(2) }
 
-// readUnchanged calls read until no rows were removed from the file meanwhile. The last attempt delays such commits.
-func (r *replica) readUnchanged(read func() error) error {
-	for range attemptsMax {
-		then := r.guard.current()
-		err := read()
-		if err == nil && r.guard.unchanged(then) {
+// Watch implements read.Shard.
+func (f *File) Watch(hold bool) (now read.Rows, release func()) {
+	release = func() {}
+	if hold {
+		release = f.guard.hold()
+		now.Removals = f.guard.sequence.Load()
+	} else {
+		now.Removals = f.guard.current()
+	}
+	now.Changes = f.guard.changes.Load()
+	now.Indexes = f.guard.indexes.Load()
+	return now, release
+}
+
+// Unchanged implements read.Shard.
+func (f *File) Unchanged(then read.Rows) bool {
+	return f.guard.unchanged(then.Removals) && f.guard.indexes.Load() == then.Indexes
+}
+
+// ReadUnchanged calls attempt until no rows were removed from the file meanwhile. The last one delays such commits.
+func (f *File) ReadUnchanged(attempt func() error) error {
+	for range failure.AttemptsMax {
+		then := f.guard.current()
+		err := attempt()
+		if err == nil && f.guard.unchanged(then) {
 			return nil
 		}
-		if err != nil && !errors.Is(err, errReplaced) {
+		if err != nil && !errors.Is(err, failure.ErrReplaced) {
 			return err
 		}
 	}
-	release := r.guard.hold()
+	release := f.guard.hold()
 	defer release()
-	return read()
+	return attempt()
 }
+
+// HasLostRows is the opposite of Unchanged for a reader that does not depend on the index of ended series.
+func (f *File) HasLostRows(since read.Rows) bool { return !f.guard.unchanged(since.Removals) }
+
+// Changes returns how often the file may have lost samples.
+func (f *File) Changes() uint64 { return f.guard.changes.Load() }

@@ -1,4 +1,4 @@
-package duckdb
+package head
 
 import (
 	"context"
@@ -7,16 +7,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// withUndo runs a write that makes one checkpoint in the file of r. DuckDB puts new metadata into the free parts of
+// withUndo runs a write that makes one checkpoint in the file. DuckDB puts new metadata into the free parts of
 // blocks that are in use, and a block that is only partly written fails its checksum. So these are saved first.
-func (s *Store) withUndo(ctx context.Context, c *engine.Conn, r *replica, write func() error) error {
-	path := s.folder(r.id).File(r.generation)
+func (f *File) withUndo(ctx context.Context, l session.Lease, write func() error) error {
+	path := f.path()
 	var blocks []int64
-	text := "SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(r.catalog) + ") WHERE free_blocks > 0"
-	err := c.Query(ctx, text, nil, func(chunk engine.DataChunk) error {
+	text := "SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(f.catalog) + ") WHERE free_blocks > 0"
+	err := l.Query(ctx, text, nil, func(chunk engine.DataChunk) error {
 		blocks = append(blocks, chunk.Int64s(0)...)
 		return nil
 	})
@@ -33,10 +34,10 @@ func (s *Store) withUndo(ctx context.Context, c *engine.Conn, r *replica, write 
 	return nil
 }
 
-// upgrade converts the file of r to a later format, if to is one.
-func (s *Store) upgrade(ctx context.Context, c *engine.Conn, r *replica, from, to shardfile.Format) error {
+// upgrade converts the file to a later format, if to is one.
+func (f *File) upgrade(ctx context.Context, l session.Lease, from, to shardfile.Format) error {
 	if from >= to {
 		return nil
 	}
-	return s.withUndo(ctx, c, r, func() error { return shardfile.Upgrade(ctx, c, r.catalog, from, to) })
+	return f.withUndo(ctx, l, func() error { return shardfile.Upgrade(ctx, l.Conn, f.catalog, from, to) })
 }

@@ -1,0 +1,44 @@
+package head
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+)
+
+// measure updates the file's Space.
+func (f *File) measure(ctx context.Context, l session.Lease) error {
+	bytes, free, err := l.Measure(ctx, f.catalog)
+	if err != nil || bytes == 0 { // DuckDB does not list a file that it has detached after a failure.
+		return err
+	}
+	before, now := f.Space(), plan.Space{Bytes: bytes, Free: free}
+	freed := max(before.Used()-now.Used(), 0)
+	now.Deleted = max(before.Deleted-freed, 0)
+	f.space.Store(&now)
+	return nil
+}
+
+// Weigh updates the deleted part of the file's Space, and then calls use with a scale for its rows.
+func (w Writer) Weigh(ctx context.Context, use func(context.Context, shardfile.Scale) error) error {
+	err := withFiles(ctx, session.Compactions, []*File{w.File}, func(ctx context.Context, l session.Lease) error {
+		scale := shardfile.Scale{Conn: l.Conn, Database: w.catalog, Runs: w.OwnRuns()}
+		if space := w.Space(); !space.IsVacuumed() {
+			live, err := scale.LiveBytes(ctx, w.Format(), folder.BlockBytes)
+			if err != nil {
+				return err
+			}
+			space.Deleted = max(space.Used()-live, 0)
+			w.space.Store(&space)
+		}
+		return use(ctx, scale)
+	})
+	if failure.IsCorruption(err) {
+		return w.LocateDamage(ctx, session.Compactions, err)
+	}
+	return err
+}
