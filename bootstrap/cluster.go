@@ -139,6 +139,9 @@ func (m *member) completeLocalNode() {
 			Router: mon.routing, Sender: mon.sender,
 		},
 	}
+	if files, isOnDisk := m.storage.shards.(fileStorage); isOnDisk {
+		m.local.Erasure = files
+	}
 }
 
 // host implements member.Host.

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -31,6 +32,7 @@ type shardStorage interface {
 // fileStorage is the part of shardStorage that only storage on disk has.
 type fileStorage interface {
 	ingest.Files
+	node.Erasure
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
 	BadBlocks() []string

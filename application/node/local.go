@@ -32,6 +32,7 @@ type Local struct {
 	Registrar    *ingest.Registrar
 	DeletionGate *ingest.DeletionGate // nil if the shards are in memory
 	Maintainer   Flusher
+	Erasure      Erasure // nil if the shards are in memory
 	Machine      *apply.StateMachine
 	Snapshots    Snapshots
 	Timekeeper   *retention.Timekeeper
@@ -52,12 +53,6 @@ type Querier interface {
 type Replication interface {
 	outbound.Replication
 	outbound.MetaGroup
-}
-
-// Flusher writes memtables to disk: compaction.Maintainer.
-type Flusher interface {
-	// Flush returns once everything that is applied is on disk, and compacted as far as possible.
-	Flush(ctx context.Context) error
 }
 
 // Snapshots takes snapshots of this node's replicas.
@@ -116,12 +111,6 @@ func (l *Local) admit(ctx context.Context, c outbound.ShardCommand) error {
 // Claim implements outbound.Node.
 func (l *Local) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, error) {
 	return l.Registrar.Claim(ctx, id, claim)
-}
-
-// Flush implements outbound.Node.
-func (l *Local) Flush(ctx context.Context) error {
-	l.CatchUp(ctx)
-	return l.Maintainer.Flush(ctx)
 }
 
 // DigestAt implements outbound.Node.

@@ -131,3 +131,43 @@ func TestFlushCatchesUpFirst(t *testing.T) {
 		t.Errorf("Flush=%v, want %v", err, failure)
 	}
 }
+
+// erasure needs some flushes, and then has a result.
+type erasure struct {
+	flushes  int
+	obstacle error
+}
+
+func (e *erasure) CheckErased() (bool, error) {
+	e.flushes--
+	if e.flushes > 0 {
+		return false, nil
+	}
+	return e.obstacle == nil, e.obstacle
+}
+
+func TestFlushSucceedsOnlyAfterErasure(t *testing.T) {
+	f := func(e erasure, flushes int, wantCode string) {
+		t.Helper()
+		ctrl := gomock.NewController(t)
+		replication, flusher := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockNode(ctrl)
+		replication.EXPECT().Shards().AnyTimes()
+		replication.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
+		flusher.EXPECT().Flush(gomock.Any()).Times(flushes)
+		local := &node.Local{
+			Querier:    query.NewLocal(replication, nil, query.NewResultMemory(1<<20, nil)),
+			Maintainer: flusher, Erasure: &e,
+		}
+		code := ""
+		if err := local.Flush(t.Context()); err != nil {
+			code = fault.From(err).Code()
+		}
+		if code != wantCode {
+			t.Errorf("Flush has the code %q, want %q", code, wantCode)
+		}
+	}
+	f(erasure{flushes: 1}, 1, "")
+	f(erasure{flushes: 3}, 3, "")
+	f(erasure{flushes: 2, obstacle: fault.New(fault.DiskFull, "disk_full", "full")}, 2, "disk_full")
+	f(erasure{flushes: 100}, 8, "not_flushed")
+}

@@ -12,6 +12,3 @@ type Upkeep struct {
 	// ScrubbedBytes is the part of SealedBytes whose checksum this process has checked.
 	ScrubbedBytes int64
 }
-
-// BacklogBytes returns the size of the work for which a flush on request waits.
-func (u Upkeep) BacklogBytes() int64 { return u.SealBacklogBytes + u.EraseBacklogBytes }

@@ -92,7 +92,7 @@ func (s *Store) NeedsCut(id shard.ID) bool {
 	usage, limit := r.table.Usage(), s.cutLimit()
 	own, all := usage.Active, s.active.Load()
 	switch {
-	case r.removedSinceCut.Load() && s.isDiskFull():
+	case r.removedSinceCut.Load() && (r.wasDiskFull.Load() || s.isDiskFull()):
 		return true
 	case own == 0:
 		return false

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -23,11 +20,6 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 		return false
 	}
 	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.hasWork(r, plan.Background))
-}
-
-// hasWork reports whether there is a step of maintenance to do.
-func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
-	return r.sealed.untidy.Load() || plan.Next(s.stateOf(r), mode).Kind != plan.Rest
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale, and warms the
@@ -116,56 +108,6 @@ func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) erro
 	return nil
 }
 
-// stateOf returns what the planner needs to know of r. It does not block.
-func (s *Store) stateOf(r *replica) plan.State {
-	state := plan.State{
-		Options: plan.Options{
-			Format: s.heads.Format(), MaySeal: s.options.Features.Enabled(cluster.SealedFiles),
-			SealBytes: s.options.SealBytes, RewriteFreeBytesMin: s.options.rewriteFrom,
-		},
-		Now: s.options.now(), Runs: r.head.Runs(), Durable: int64(r.table.Durable()), Cutoffs: r.durableCutoffs(),
-		Head:               r.head.State(),
-		Disk:               plan.Disk{FreeBytes: s.heads.FreeBytes(), ReserveBytes: s.options.DiskFreeBytesMin},
-		SinceRewriteFailed: time.Since(time.Unix(0, r.sealed.rewriteFailedAt.Load())),
-	}
-	if expired := r.expired.Load(); expired != nil {
-		state.Expired = *expired
-	}
-	files, version := shardfile.BySealedFile(state.Runs), versionOf(state.Cutoffs)
-	toScrub := r.sealed.scrub.due(files)
-	for _, f := range files {
-		known, isCurrent := r.sealed.reviews.of(f, version)
-		state.Sealed = append(state.Sealed,
-			plan.SealedFile{FileRuns: f, Remains: known.Remains, NeedsReview: !isCurrent, NeedsScrub: f.File == toScrub})
-	}
-	return state
-}
-
-// expiredCutoffs returns the cut-offs by metric. All rows of a metric without series are deleted or expired, so it gets
-// the latest cut-off of the other metrics, provided that its removal is durable.
-func (r *replica) expiredCutoffs() []int64 {
-	cutoffs, durable := r.table.Cutoffs(), r.series.Load()
-	latest, some := int64(metric.TimestampMin), false
-	for _, cutoff := range cutoffs {
-		if cutoff < int64(metric.TimestampMax) {
-			latest, some = max(latest, cutoff), true
-		}
-	}
-	if !some {
-		latest = int64(metric.TimestampMax)
-	}
-	for id, cutoff := range cutoffs {
-		switch {
-		case cutoff < int64(metric.TimestampMax):
-		case durable != nil && !durable.HasMetric(catalog.MetricID(id)):
-			cutoffs[id] = latest
-		default:
-			cutoffs[id] = int64(metric.TimestampMin)
-		}
-	}
-	return cutoffs
-}
-
 // rewriteHead executes a step that copies the head.
 func (s *Store) rewriteHead(ctx context.Context, w head.Writer, l session.Lease, step plan.Step) error {
 	before := w.Space()
@@ -201,24 +143,4 @@ func (s *Store) compactInPlace(
 	}
 	s.totals.add(step, dropped)
 	return nil
-}
-
-// durableCutoffs returns the days before which samples may be dropped. It returns none while the cut-offs are not
-// durable: after a crash the log is replayed from the file's index, where those samples still counted.
-func (r *replica) durableCutoffs() shardfile.Cutoffs {
-	isCurrent := func() bool {
-		durable := r.retention.Load()
-		return durable != nil && *durable == string(r.table.Retention().Encode())
-	}
-	if !isCurrent() {
-		return nil
-	}
-	cutoffs := r.expiredCutoffs()
-	for id, cutoff := range cutoffs {
-		cutoffs[id] = shardfile.FloorTo(cutoff, shardfile.DayMicros)
-	}
-	if !isCurrent() { // The state machine has changed them meanwhile.
-		return nil
-	}
-	return cutoffs
 }

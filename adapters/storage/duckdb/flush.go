@@ -63,6 +63,12 @@ func (r *replica) pendingCut() (*outbound.AppliedState, []*memtable.Generation) 
 	return r.mu.cut, r.table.Frozen()
 }
 
+func (r *replica) hasPendingCut() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.cut != nil
+}
+
 // clearCut forgets a cut that is durable. A cut made in the meantime stays pending.
 func (r *replica) clearCut(state *outbound.AppliedState) {
 	r.mu.Lock()
@@ -80,9 +86,8 @@ func (r *replica) writeCut(
 	if memtable.CutoffsLowered(frozen) {
 		r.expired.Store(nil) // Days that were dropped may hold samples again.
 	}
-	var done shardfile.Flushed
-	err := w.Commit(ctx, l, func() (_ head.Change, err error) {
-		done, err = shardfile.WriteFlush(ctx, l.Conn, r.head.Catalog(), cut, frozen, r.sealed.readerBeside(l))
+	err := w.Commit(ctx, l, func() (head.Change, error) {
+		done, err := shardfile.WriteFlush(ctx, l.Conn, r.head.Catalog(), cut, frozen, r.sealed.readerBeside(l))
 		if done.Masked {
 			r.sealed.markUntidy()
 		}
@@ -91,10 +96,9 @@ func (r *replica) writeCut(
 	if err != nil {
 		return err
 	}
-	r.recordRetention(done.State)
 	if len(frozen) > 0 {
-		series := frozen[len(frozen)-1].Series()
-		r.series.Store(&series)
+		last := frozen[len(frozen)-1]
+		r.recordCutoffs(last.Series(), last.Retention())
 	}
 	r.recordPages(cut.Pages)
 	return nil
@@ -109,10 +113,4 @@ func effectOfFlush(done shardfile.Flushed, frozen []*memtable.Generation) head.E
 		return head.Reindexes
 	}
 	return head.Adds
-}
-
-// recordRetention records the cut-offs stored in the file.
-func (r *replica) recordRetention(record shardfile.State) {
-	retention := string(record.Retention)
-	r.retention.Store(&retention)
 }

@@ -100,9 +100,7 @@ func (r *replica) loadCatalog(ctx context.Context, c *engine.Conn, state shardfi
 			return err
 		}
 	}
-	series := r.table.Series()
-	r.series.Store(&series)
 	r.table.RestoreRetention(retention)
-	r.recordRetention(state)
+	r.recordCutoffs(r.table.Series(), retention)
 	return shardfile.LoadNewest(ctx, c, r.head.Catalog(), r.table)
 }

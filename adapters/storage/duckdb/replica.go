@@ -4,7 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
@@ -23,8 +22,7 @@ type replica struct {
 	head   *head.File
 	sealed *sealedSet
 
-	retention   atomic.Pointer[string]            // the cut-offs in the file, encoded
-	series      atomic.Pointer[catalog.List]      // the series in the file
+	cutoffs     atomic.Pointer[shardfile.Cutoffs] // see recordCutoffs
 	expired     atomic.Pointer[shardfile.Cutoffs] // those up to which days were dropped from the head
 	pagesStored atomic.Uint64                     // see PagesStored
 	recent      atomic.Pointer[cache.Recent]      // see loadRecent
@@ -37,6 +35,7 @@ type replica struct {
 	sums        windowSums
 
 	removedSinceCut atomic.Bool // samples were deleted or have expired
+	wasDiskFull     atomic.Bool // see plan.Disk
 	accounted       struct {    // this shard's contribution to the store's totals
 		sync.Mutex
 		memtable.Usage

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -35,23 +36,17 @@ func lastMoment(f *shardfile.Sealed, now int64, period time.Duration) int64 {
 	return shardfile.FloorTo(now-offset, width) + offset
 }
 
-// due returns a file whose moment has passed since it was last checked, or nil.
-func (c *scrub) due(files []shardfile.FileRuns) *shardfile.Sealed {
+// isDue reports whether the moment of a file has passed since it was last checked.
+func (c *scrub) isDue(f *shardfile.Sealed) bool {
 	now := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, f := range files {
-		checkedAt, known := c.checkedAt[f.File.SealedFile]
-		if !known {
-			checkedAt = c.began
-		}
-		// A time in the future was taken while the clock was ahead.
-		if checkedAt < lastMoment(f.File, now, c.period) ||
-			checkedAt-now > c.period.Microseconds() {
-			return f.File
-		}
+	checkedAt, known := c.checkedAt[f.SealedFile]
+	if !known {
+		checkedAt = c.began
 	}
-	return nil
+	// A time in the future was taken while the clock was ahead.
+	return checkedAt < lastMoment(f, now, c.period) || checkedAt-now > c.period.Microseconds()
 }
 
 // scrubFile compares a sealed file with its checksum. Damage is reported, and is no failure of the step.
@@ -83,7 +78,7 @@ func (c *scrub) record(files []shard.SealedFile, runs []shardfile.Run) {
 }
 
 // checkedBytes returns the size of those files that were checked or written since the replica was opened.
-func (c *scrub) checkedBytes(files []shardfile.FileRuns) (bytes int64) {
+func (c *scrub) checkedBytes(files []plan.SealedFile) (bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, f := range files {

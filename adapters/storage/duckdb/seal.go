@@ -211,9 +211,9 @@ func (j *sealJob) explain(ctx context.Context, err error) error {
 	case errors.Is(err, failure.ErrBadSealed): // Those files are left alone until their masks or the cut-offs change.
 		for _, f := range shardfile.BySealedFile(j.inputs) {
 			if _, isBad := r.sealed.bad.get(f.File); isBad {
-				v, _ := r.sealed.reviews.of(f, versionOf(j.state.Cutoffs))
-				v.HasFailed, v.HasDeleted = true, r.sealed.reviews.last(f.File).HasDeleted
-				r.sealed.reviews.set(f.File, v, r.head.Runs())
+				remains := r.sealed.reviews.last(f.File)
+				remains.HasFailed = true
+				r.sealed.reviews.set(f, j.state.Cutoffs, remains)
 			}
 		}
 		return nil

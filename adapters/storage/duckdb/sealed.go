@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
@@ -26,6 +27,16 @@ type sealedSet struct {
 	receiving       atomic.Bool  // a snapshot is being received
 	rewriteFailedAt atomic.Int64 // when a review or rewrite last failed, in ns since 1970
 	conflicts       int          // consecutive seals whose inputs have changed; guarded by replica.maintaining
+}
+
+// states returns what the planner needs to know of the files.
+func (s *sealedSet) states(extent *shardfile.Extent, cutoffs *shardfile.Cutoffs) []plan.SealedFile {
+	files := s.reviews.states(extent, cutoffs)
+	for i, f := range files {
+		files[i].NeedsScrub = s.scrub.isDue(f.File)
+		files[i].IsPinned = s.pins.has(s.head.ID(), f.File.SealedFile)
+	}
+	return files
 }
 
 // stream is a shardfile.SealedStream for queries. It returns ErrReplaced if the shard no longer has the file.

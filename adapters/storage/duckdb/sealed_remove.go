@@ -40,6 +40,12 @@ func (p *pins) change(id shard.ID, files []shard.SealedFile, by int) {
 	}
 }
 
+func (p *pins) has(id shard.ID, file shard.SealedFile) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.counts[pinKey{id, file}] > 0
+}
+
 func (p *pins) of(id shard.ID) (files []shard.SealedFile) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

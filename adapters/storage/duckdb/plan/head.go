@@ -56,7 +56,7 @@ func (p planner) punchHoles() Step {
 	switch h := p.Head; {
 	case h.IsReleased:
 		return Step{}
-	case p.Disk.IsFull():
+	case p.Disk.needsSpace():
 		return stepIf(!p.canReleaseByRewrite(), PunchHoles)
 	case p.lacksSpaceToSeal():
 		return Step{Kind: PunchHoles}
@@ -68,7 +68,7 @@ func (p planner) punchHoles() Step {
 }
 
 func (p planner) rewriteHeadOnFullDisk() Step {
-	return stepIf(!p.Head.IsReleased && p.Disk.IsFull() && p.canReleaseByRewrite(), RewriteHead)
+	return stepIf(!p.Head.IsReleased && p.Disk.needsSpace() && p.canReleaseByRewrite(), RewriteHead)
 }
 
 // canReleaseByRewrite reports whether a copy of the head fits, and frees more than holes would.

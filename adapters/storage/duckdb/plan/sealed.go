@@ -8,10 +8,15 @@ import (
 )
 
 const (
-	// A sealed file is rewritten when deadPercentMin of it has expired or is masked, or a run has more than masksMax
-	// masks, which every read of it checks.
-	deadPercentMin = 30
-	masksMax       = 64
+	// A sealed file is rewritten when metrics that have wholly expired in it make up expiredPercentMin, when masks hide
+	// maskedPercentMin, or when a run has more than masksMax masks, which every read of it checks.
+	expiredPercentMin = 5
+	maskedPercentMin  = 30
+	masksMax          = 64
+	// On a full disk it is rewritten for 1/fullGainDivisor of a seal, which is four blocks. Once writes work again, the
+	// others follow that gain 1/recoveringGainDivisor.
+	fullGainDivisor       = 1024
+	recoveringGainDivisor = 128
 	// Sealed files with less than 1/smallDivisor of the size of a seal are merged once there are smallFilesMin.
 	smallDivisor  = 4
 	smallFilesMin = 4
@@ -25,18 +30,7 @@ type SealedFile struct {
 	Remains          // valid unless NeedsReview
 	NeedsReview bool // its masks or cut-offs have changed since the last one
 	NeedsScrub  bool
-}
-
-// Remains is how much of a sealed file is still needed. It is the result of a review.
-type Remains struct {
-	Live       int64 // the weight of what is neither masked nor expired
-	HasDeleted bool  // a mask hides samples of users' metrics
-	HasFailed  bool  // it could not be rewritten, because it is damaged
-}
-
-// LiveBytes estimates the size of a rewritten file.
-func (r Remains) LiveBytes(f *shardfile.Sealed) int64 {
-	return int64(float64(f.Bytes) * float64(r.Live) / float64(max(1, f.Weight, r.Live)))
+	IsPinned    bool // a snapshot keeps it on the disk
 }
 
 // HasDeletions reports whether a deletion has masked some of the file.
@@ -76,22 +70,49 @@ func (p planner) reviewFile() Step {
 	return Step{}
 }
 
-// rewriteFile removes the dead rows of a file.
-func (p planner) rewriteFile() Step {
+// rewriteFile removes the dead rows of a file. The one with the most comes first, since it makes space for the others.
+func (p planner) rewriteFile() (step Step) {
+	most := int64(-1)
 	for _, f := range p.rewritable() {
-		if !f.HasFailed && p.wantsRewrite(f) && p.Disk.fits(f.LiveBytes(f.File)) {
-			return Step{Kind: RewriteSealed, Inputs: f.Runs}
+		if f.dead() > most && !f.HasFailed && p.wantsRewrite(f) && p.BytesLacking(f) == 0 {
+			most = f.dead()
+			step = Step{Kind: RewriteSealed, Inputs: f.Runs}
 		}
 	}
-	return Step{}
+	return step
 }
 
-// wantsRewrite reports whether a file is rewritten. Deleted samples leave the disk promptly. Replaced and expired ones
-// wait until there are many.
+// dead returns the weight that a rewrite would free.
+func (f SealedFile) dead() int64 { return max(0, f.File.Weight-f.Live) }
+
+// BytesLacking returns how much more free disk space the rewrite of a file needs. It may use the reserve if it gives
+// the space back afterwards.
+func (s State) BytesLacking(f SealedFile) int64 {
+	kept := s.Disk.ReserveBytes / reserveDivisor
+	switch {
+	case f.Live == 0:
+		return 0
+	case f.IsPinned:
+		kept = s.Disk.ReserveBytes
+	}
+	return max(0, f.LiveBytes(f.File)+kept-s.Disk.FreeBytes)
+}
+
+// wantsRewrite reports whether a file is worth a rewrite. The days behind a cut-off that is still moving through it
+// count only at the end: they would make it be rewritten again and again, and then be removed anyway.
 func (p planner) wantsRewrite(f SealedFile) bool {
-	hasManyMasks := slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool { return len(r.Masks) > masksMax })
-	isWasteful := (f.File.Weight-f.Live)*100 >= f.File.Weight*deadPercentMin
-	return hasManyMasks || isWasteful || (f.HasDeleted && (p.mode == Requested || p.Disk.IsFull() || f.HasDeletions()))
+	switch {
+	case f.HasDeleted && (f.HasDeletions() || p.mode == Requested),
+		f.ExpiredMetrics*100 >= f.File.Weight*expiredPercentMin,
+		f.Masked*100 >= f.File.Weight*maskedPercentMin,
+		slices.ContainsFunc(f.Runs, func(r shardfile.Run) bool { return len(r.Masks) > masksMax }):
+		return true
+	case p.Disk.IsFull():
+		return f.dead() > p.SealBytes/fullGainDivisor
+	case p.Disk.WasFull:
+		return f.dead() > p.SealBytes/recoveringGainDivisor
+	}
+	return p.mode == Requested && f.dead() > p.FileWeightMax()/2 // What is left is too little for a second time.
 }
 
 // mergeSmallFiles replaces the oldest small files by one.

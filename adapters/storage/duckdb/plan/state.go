@@ -83,6 +83,9 @@ func SampleBytes(bytes int64, runs []shardfile.Run) float64 {
 type Disk struct {
 	FreeBytes    int64
 	ReserveBytes int64 // with fewer free, writes are rejected
+	// WasFull is set if the disk has been full since the shard's maintenance last came to rest. That goes on freeing
+	// space: if it stopped just above the reserve, writes would soon be rejected again, and backups would not fit.
+	WasFull bool
 }
 
 // A new file leaves at least 1/reserveDivisor of the reserve to the Raft log and to flushes.
@@ -90,6 +93,8 @@ const reserveDivisor = 4
 
 // IsFull reports whether writes are rejected.
 func (d Disk) IsFull() bool { return d.FreeBytes < d.ReserveBytes }
+
+func (d Disk) needsSpace() bool { return d.IsFull() || d.WasFull }
 
 // fits reports whether a new file fits on the disk. It may use the reserve only if writes are rejected already.
 func (d Disk) fits(bytes int64) bool {

@@ -84,6 +84,9 @@ func NewExtent(runs []Run) *Extent {
 	return e
 }
 
+// Runs returns the runs from which the extent was made.
+func (e *Extent) Runs() []Run { return e.runs }
+
 // Of returns the extent for queries of one metric. Runs without hourly rollups count only if they may contain its
 // samples.
 func (e *Extent) Of(metricID int64) *Extent {

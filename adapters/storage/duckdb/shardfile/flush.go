@@ -15,7 +15,6 @@ import (
 
 // Flushed is the result of WriteFlush.
 type Flushed struct {
-	State  State
 	Runs   []Run // all runs of the file
 	Erased bool  // rows were removed, too
 	Masked bool  // some of them from sealed runs
@@ -28,12 +27,13 @@ func WriteFlush(
 	ctx context.Context, c *engine.Conn, database string, cut outbound.AppliedState, frozen []*memtable.Generation,
 	sealed SealedStream,
 ) (done Flushed, err error) {
-	if done.State, err = ReadState(ctx, c, database); err != nil {
+	state, err := ReadState(ctx, c, database)
+	if err != nil {
 		return Flushed{}, err
 	}
-	durable := done.State.Generation
+	durable := state.Generation
 	fresh := slices.DeleteFunc(slices.Clone(frozen), func(g *memtable.Generation) bool { return g.Last() <= durable })
-	done.State.AppliedState = cut
+	state.AppliedState = cut
 	if len(fresh) > 0 {
 		last := fresh[len(fresh)-1]
 		e, err := newEraser(ctx, c, database)
@@ -41,11 +41,11 @@ func WriteFlush(
 			return Flushed{}, err
 		}
 		e.sealed = sealed
-		if err := writeGenerations(e, &done.State, fresh); err != nil {
+		if err := writeGenerations(e, &state, fresh); err != nil {
 			return Flushed{}, err
 		}
 		done.Erased, done.Masked = e.erased > 0 || e.masked, e.masked
-		done.State.Generation, done.State.Retention = last.Last(), last.Retention().Encode()
+		state.Generation, state.Retention = last.Last(), last.Retention().Encode()
 	}
 	if done.Runs, err = LoadRuns(ctx, c, database); err != nil {
 		return Flushed{}, err
@@ -53,7 +53,7 @@ func WriteFlush(
 	if err := writePages(ctx, c, database, cut.Pages); err != nil {
 		return Flushed{}, err
 	}
-	return done, writeState(ctx, c, database, done.State)
+	return done, writeState(ctx, c, database, state)
 }
 
 // newest is the newest sample of a series in one flush.
