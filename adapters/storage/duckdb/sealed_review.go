@@ -56,6 +56,7 @@ func (r *reviews) states(extent *shardfile.Extent, cutoffs *shardfile.Cutoffs) [
 	r.extent = extent
 	r.cutoffs = cutoffs
 	r.cached = nil
+	hidesRollups := shardfile.HidingRollups(extent.Runs())
 	kept := map[shard.SealedFile]review{}
 	for _, f := range shardfile.BySealedFile(extent.Runs()) {
 		known, isKnown := r.files[f.File.SealedFile]
@@ -64,8 +65,8 @@ func (r *reviews) states(extent *shardfile.Extent, cutoffs *shardfile.Cutoffs) [
 		} else {
 			known.Live = f.File.Weight
 		}
-		isOutdated := known.version != reviewVersion(f, *cutoffs)
-		r.cached = append(r.cached, plan.SealedFile{FileRuns: f, Remains: known.Remains, NeedsReview: isOutdated})
+		isDue := known.version != reviewVersion(f, *cutoffs) || (!isKnown && hidesRollups[f.File.SealedFile])
+		r.cached = append(r.cached, plan.SealedFile{FileRuns: f, Remains: known.Remains, NeedsReview: isDue})
 	}
 	r.files = kept
 	return slices.Clone(r.cached)
@@ -89,12 +90,14 @@ func (r *reviews) set(f shardfile.FileRuns, cutoffs shardfile.Cutoffs, remains p
 	r.extent = nil
 }
 
-// reviewFile weighs a sealed file. It reads no samples.
+// reviewFile weighs a sealed file, and lists the metrics of its runs without rollups. It reads no samples.
 func (r *replica) reviewFile(ctx context.Context, f shardfile.FileRuns) error {
 	cutoffs := *r.cutoffs.Load()
 	tally := plan.NewTally(cutoffs)
+	metrics := shardfile.SealedMetrics{}
 	hasDeleted := false
-	err := r.sourceOf(f.Runs).EachLiveDay(ctx, func(_ *shardfile.Run, unmasked, all shardfile.DayTotal) {
+	err := r.sourceOf(f.Runs).EachLiveDay(ctx, func(run *shardfile.Run, unmasked, all shardfile.DayTotal) {
+		metrics.Add(*run, all.Metric)
 		tally.Add(all, unmasked.Bytes)
 		if unmasked.Samples < all.Samples && r.isOfUsers(all.Metric) {
 			hasDeleted = true
@@ -112,5 +115,5 @@ func (r *replica) reviewFile(ctx context.Context, f shardfile.FileRuns) error {
 	remains := tally.Remains()
 	remains.HasDeleted = hasDeleted
 	r.sealed.reviews.set(f, cutoffs, remains)
-	return nil
+	return r.head.ListMetrics(metrics)
 }

@@ -71,3 +71,17 @@ func (f *File) publish(failed error, runs []shardfile.Run) error {
 	}
 	return failed
 }
+
+// ListMetrics publishes the metrics of sealed runs. Reads need not notice, since the content is the same.
+func (f *File) ListMetrics(metrics shardfile.SealedMetrics) error {
+	if len(metrics) == 0 {
+		return nil
+	}
+	w, err := f.Lock()
+	if err != nil {
+		return err
+	}
+	defer w.Unlock()
+	w.runs.Store(new(metrics.Apply(w.Runs())))
+	return nil
+}

@@ -28,7 +28,7 @@ const (
 type SealedFile struct {
 	shardfile.FileRuns
 	Remains          // valid unless NeedsReview
-	NeedsReview bool // its masks or cut-offs have changed since the last one
+	NeedsReview bool // its masks or cut-offs have changed since the last one, or it may hide rollups
 	NeedsScrub  bool
 	IsPinned    bool // a snapshot keeps it on the disk
 }

@@ -20,11 +20,12 @@ func Within(spans metric.Intervals, needed []metric.Interval) metric.Intervals {
 	return spans.Intersect(fewCovering(needed)...)
 }
 
-// fewCovering returns at most unrolledMax intervals, more than a day apart, that cover the given ones.
+// fewCovering returns at most unrolledMax intervals, more than a day apart, that cover the given ones. It closes the
+// shortest gaps.
 func fewCovering(intervals []metric.Interval) metric.Intervals {
 	few := metric.Coalesce(intervals, uint64(DayMicros))
-	if len(few) > unrolledMax {
-		return metric.Intervals{few.Hull()}
+	for gap := 2 * uint64(DayMicros); len(few) > unrolledMax; gap *= 2 {
+		few = metric.Coalesce(few, gap)
 	}
 	return few
 }
@@ -40,7 +41,7 @@ type Extent struct {
 }
 
 // unrolledMax bounds the spans for which an hourly query reads raw samples.
-const unrolledMax = 8
+const unrolledMax = 64
 
 // Window is a range of whole days. Every run lies in one window.
 type Window struct{ Day, Days int64 }
@@ -106,7 +107,7 @@ func (e *Extent) Of(metricID int64) *Extent {
 
 // lists reports whether a run without hours may have samples of a metric.
 func (r Run) lists(metricID int64) bool {
-	if r.File != nil {
+	if r.Metrics == nil && r.File != nil {
 		return r.File.Metrics.Contains(metricID)
 	}
 	return r.Metrics == nil || has(r.Metrics, metricID)
@@ -172,8 +173,7 @@ func (e *Extent) SparseIn(w Window) (mark uint64) {
 
 var markSeed = maphash.MakeSeed()
 
-// unrolledIn returns the hours of runs, ascending by their first times. It joins adjacent ones, and all if they are
-// many.
+// unrolledIn returns the hours of runs, ascending by their first times. It joins those that are close.
 func unrolledIn(runs []*Run) metric.Intervals {
 	hours := make([]metric.Interval, len(runs))
 	for i, r := range runs {
@@ -260,14 +260,22 @@ func (e *Extent) Generations(f Form, s metric.Interval) (oldest, newest int64) {
 	return oldest, newest
 }
 
-// HasMinutes reports whether every run with samples in s has minute rollups.
+// HasMinutes reports whether minute rollups serve s. Runs without any rollups are no obstacle beside others, since Cut
+// leaves their hours to the samples.
 func (e *Extent) HasMinutes(s metric.Interval) bool {
+	hasRuns, hasMinutes := false, false
 	for i := range e.runs {
-		if r := &e.runs[i]; r.times().Overlaps(s) && !r.Minutes {
+		r := &e.runs[i]
+		if !r.times().Overlaps(s) {
+			continue
+		}
+		if r.Hours && !r.Minutes {
 			return false
 		}
+		hasRuns = true
+		hasMinutes = hasMinutes || r.Minutes
 	}
-	return true
+	return hasMinutes || !hasRuns
 }
 
 // EstimateRows estimates the number of samples in s, assuming that each run's samples are evenly spread over its time

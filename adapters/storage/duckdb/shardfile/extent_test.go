@@ -98,11 +98,15 @@ func TestHoursWithoutRollups(t *testing.T) {
 		}
 	}
 	var many []Run
-	for day := range int64(40) {
+	for day := range int64(unrolledMax) {
 		many = append(many, run(3*day, false))
 	}
-	if e := NewExtent(many); !slices.Equal(e.unrolled, metric.Intervals{{From: 0, To: 118*DayMicros - 1}}) {
-		t.Errorf("unrolled=%v, want one span over all", e.unrolled)
+	if e := NewExtent(many); len(e.unrolled) != unrolledMax {
+		t.Errorf("unrolled=%v, want each day", e.unrolled)
+	}
+	e = NewExtent(append(many, run(1000, false)))
+	if want := (metric.Intervals{Window{0, 190}.Span(), Window{1000, 1}.Span()}); !slices.Equal(e.unrolled, want) {
+		t.Errorf("unrolled=%v, want %v", e.unrolled, want)
 	}
 }
 
@@ -154,7 +158,8 @@ func TestExtent(t *testing.T) {
 			t.Errorf("changed(%v, %d, %d)=%v, want %v", c.w, c.a, c.b, got, c.want)
 		}
 	}
-	if e.HasMinutes(metric.Interval{From: 0, To: 6 * DayMicros}) ||
+	if e.HasMinutes(metric.Interval{From: 5*DayMicros + 1, To: 6 * DayMicros}) ||
+		!e.HasMinutes(metric.Interval{From: 0, To: 6 * DayMicros}) ||
 		!e.HasMinutes(metric.Interval{From: 0, To: 2 * DayMicros}) {
 		t.Error("haveMinutes is not that of the runs in the span")
 	}

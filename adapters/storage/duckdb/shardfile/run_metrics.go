@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 const (
@@ -34,10 +37,8 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 			if row > 0 && metrics[row] == metrics[row-1] && gen == gens[row-1] && since[row] == since[row-1] {
 				continue
 			}
-			if r := of[runKey{gen: gen, since: since[row]}]; r != nil && len(r.Metrics) <= runMetricsMax {
-				if i, has := slices.BinarySearch(r.Metrics, metrics[row]); !has {
-					r.Metrics = slices.Insert(r.Metrics, i, metrics[row])
-				}
+			if r := of[runKey{gen: gen, since: since[row]}]; r != nil {
+				r.listMetric(metrics[row])
 			}
 		}
 		return nil
@@ -45,8 +46,21 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 	if err != nil {
 		return fmt.Errorf("read the metrics of runs: %w", err)
 	}
+	trimMetrics(missing)
+	return nil
+}
+
+// listMetric adds a metric to those of the run, unless they are too many already.
+func (r *Run) listMetric(id int64) {
+	if i, has := slices.BinarySearch(r.Metrics, id); !has && len(r.Metrics) <= runMetricsMax {
+		r.Metrics = slices.Insert(r.Metrics, i, id)
+	}
+}
+
+// trimMetrics drops the lists that are too long, and lets runs share equal ones.
+func trimMetrics(runs []*Run) {
 	var last []int64
-	for _, r := range missing {
+	for _, r := range runs {
 		switch {
 		case len(r.Metrics) > runMetricsMax:
 			r.Metrics = nil
@@ -57,7 +71,6 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 			last = r.Metrics
 		}
 	}
-	return nil
 }
 
 // withoutMetrics takes the metrics of runs from known. It returns the runs whose metrics must be read, latest
@@ -78,7 +91,13 @@ func withoutMetrics(runs, known []Run) (missing []*Run) {
 	}
 	for i := range runs {
 		r := &runs[i]
-		if r.Hours || r.File != nil { // The manifest has the metrics of a sealed file.
+		if r.Hours {
+			continue
+		}
+		if r.File != nil { // See SealedMetrics.
+			if old := before[r.key()]; old != nil {
+				r.Metrics = old.Metrics
+			}
 			continue
 		}
 		// A compacted run has the key of its last input, but more rows. Otherwise runs only lose rows.
@@ -97,4 +116,51 @@ func withoutMetrics(runs, known []Run) (missing []*Run) {
 		}
 	}
 	return missing
+}
+
+// SealedMetrics collects the metrics of sealed runs without hourly rollups, from their days. The manifest has only
+// those of each file, for all of which a query would read samples.
+type SealedMetrics map[runKey]*Run
+
+// Add records that a run has a metric.
+func (m SealedMetrics) Add(r Run, id catalog.MetricID) {
+	if r.Hours {
+		return
+	}
+	if m[r.key()] == nil {
+		m[r.key()] = &Run{}
+	}
+	m[r.key()].listMetric(int64(id))
+}
+
+// Apply returns a copy of runs with the collected metrics.
+func (m SealedMetrics) Apply(runs []Run) []Run {
+	runs = slices.Clone(runs)
+	var listed []*Run
+	for i := range runs {
+		if collected := m[runs[i].key()]; collected != nil {
+			runs[i].Metrics = collected.Metrics
+			listed = append(listed, &runs[i])
+		}
+	}
+	trimMetrics(listed)
+	return runs
+}
+
+// HidingRollups returns the sealed files that have a run without rollups at a time at which another run has some.
+func HidingRollups(runs []Run) map[shard.SealedFile]bool {
+	var rolledUp metric.Intervals
+	for _, r := range runs {
+		if r.Hours {
+			rolledUp = append(rolledUp, r.span())
+		}
+	}
+	rolledUp = metric.Coalesce(rolledUp, 1)
+	files := map[shard.SealedFile]bool{}
+	for _, r := range runs {
+		if r.File != nil && !r.Hours && rolledUp.Overlaps(r.span()) {
+			files[r.File.SealedFile] = true
+		}
+	}
+	return files
 }

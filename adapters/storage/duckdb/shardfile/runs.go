@@ -28,7 +28,7 @@ type Run struct {
 	From, To int64 // times of the first and the last sample
 	Form     Form
 	Rollups
-	Metrics []int64 // of a run without hours, ascending, see LoadMetrics; nil means any
+	Metrics []int64 // of a run without hours, ascending, see LoadMetrics and SealedMetrics; nil means any
 
 	File  *Sealed // nil: the head
 	Masks []*Mask // of a sealed run, whose Rows is then a bound

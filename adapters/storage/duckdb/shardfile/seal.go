@@ -3,6 +3,7 @@ package shardfile
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
@@ -87,6 +88,7 @@ func (s *sealer) writeGroup(ctx context.Context, group []Run) error {
 	}
 	like := group[len(group)-1]
 	like.Form, like.Rollups, like.File, like.Masks = AsChunks, rollupsOf(s.Format, group, series), nil, nil
+	like.Rollups = withNeighbours(like.Rollups, group, s.From.Runs)
 	fromHead := int64(0)
 	for _, part := range parts {
 		all, err := part.Series(ctx)
@@ -112,6 +114,25 @@ func (s *sealer) writeGroup(ctx context.Context, group []Run) error {
 		return fmt.Errorf("%d of %d samples were read for a seal: %w", fromHead, want, ErrContent)
 	}
 	return nil
+}
+
+// lateDivisor bounds the samples that get the rollups of their neighbours, at about 40 bytes for each.
+const lateDivisor = 256
+
+// withNeighbours adds the rollups that far more samples of the same days have in other runs. A few late samples are too
+// sparse for rollups of their own, but without them queries would read those days from samples.
+func withNeighbours(own Rollups, group, all []Run) Rollups {
+	var hourly, dense int64
+	for _, r := range RunsIn(all, group[0].span(), math.MaxInt64) {
+		if r.Hours {
+			hourly += r.Rows
+		}
+		if r.Minutes {
+			dense += r.Rows
+		}
+	}
+	needed := max(1, RowsOf(group)) * lateDivisor
+	return Rollups{Hours: own.Hours || hourly >= needed, Minutes: own.Minutes || dense >= needed}
 }
 
 // liveOf returns the source of a group. Of sealed runs it reads only the metrics that are left, so that deleting the
