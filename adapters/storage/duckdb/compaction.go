@@ -62,6 +62,8 @@ func (s *Store) takeStep(ctx context.Context, r *replica, mode plan.Mode) (err e
 	switch step := plan.Next(s.stateOf(r), mode); step.Kind {
 	case plan.Scrub:
 		return r.sealed.scrubFile(untilClosed, step.File.File)
+	case plan.WeighSeries:
+		return r.head.WeighSeries(untilClosed)
 	case plan.Seal:
 		return s.seal(untilClosed, r, mode)
 	case plan.Review:

@@ -33,7 +33,7 @@ func (x endedIndex) Scan(ctx context.Context, filter memtable.EndedFilter, use f
 
 // Hashes implements memtable.EndedIndex.
 func (x endedIndex) Hashes(ctx context.Context, use func(uint32)) error {
-	return x.store.endedTable(x.replica, session.Writes).Hashes(ctx, use)
+	return x.store.endedTable(x.replica, session.Compactions).Hashes(ctx, use)
 }
 
 // endedTable returns the ended series in the file of r.

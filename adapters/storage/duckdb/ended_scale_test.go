@@ -3,6 +3,7 @@ package duckdb_test
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -167,4 +168,53 @@ func TestEndedSeriesBeyondOneBatch(t *testing.T) {
 			t.Errorf("listing %v: %d items, %v, want %d", kind, len(got), err, len(want))
 		}
 	}
+}
+
+// TestKeyFilterIsBuiltInTheBackground finds ended series before the filter exists, and one that is evicted afterwards.
+func TestKeyFilterIsBuiltInTheBackground(t *testing.T) {
+	p, builds := countingPair(t, "SELECT hash FROM")
+	p.append(samplesAt("cpu", 100, 1))
+	p.evictAll()
+	p.append(samplesAt("cpu", 10, 2))
+	if builds.Load() != 0 || !p.duck.NeedsCompaction(0) {
+		t.Fatalf("a write has built the filter %d times, or has not requested it", builds.Load())
+	}
+	compactFully(t, p.duck, false)
+	p.append(samplesAt("cpu", 101, 3))
+	p.evictAll()
+	p.append(samplesAt("cpu", 101, 4))
+	compactFully(t, p.duck, false)
+	if builds.Load() != 1 {
+		t.Errorf("the filter was built %d times, want once", builds.Load())
+	}
+	p.checkEqual()
+}
+
+func TestEndedSeriesCauseNoSeal(t *testing.T) {
+	t.Parallel()
+	s := &sealedShard{T: t, node: newNode(t, duckdb.Options{SealBytes: 2 << 20})}
+	s.start()
+	pods, random := samplesAt("pod", 10_000, 1), rand.NewChaCha8([32]byte{})
+	for i := range pods.Keys {
+		var id [300]byte
+		_, _ = random.Read(id[:])
+		pods.Keys[i] = fmt.Sprintf(`pod{id="%x"}`, id)
+	}
+	must(t, s.Append(t.Context(), 0, pods))
+	_, err := s.EndSeries(t.Context(), 0, outbound.Ending{Before: 2, Limit: len(pods.Keys)})
+	must(t, err)
+	constant := columns(10, 200_000, 0)
+	clear(constant.Values)
+	must(t, s.Append(t.Context(), 0, constant))
+	s.flush()
+	appendNoise(t, s.Store, "cpu", 1, 10)
+	s.flush()
+	s.compact()
+	s.check(0)
+	appendNoise(t, s.Store, "cpu", 1, 300_000)
+	s.flush()
+	appendNoise(t, s.Store, "cpu", 2, 10)
+	s.flush()
+	s.compact()
+	s.check(1)
 }

@@ -62,14 +62,12 @@ func (t *Table) evict() {
 		return
 	}
 	t.withTagKeys(func() { t.addTagKeys(removal) })
-	if t.keys != nil {
-		var key []byte
-		list := t.mu.catalog.Series()
-		removal.Evicted(func(id catalog.SeriesID) {
-			key = list.AppendKey(key[:0], id)
-			t.keys.addKey(string(key))
-		})
-	}
+	var key []byte
+	list := t.mu.catalog.Series()
+	removal.Evicted(func(id catalog.SeriesID) {
+		key = list.AppendKey(key[:0], id)
+		t.keys.addKey(string(key))
+	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.replaceCatalogLocked(removal)
@@ -108,9 +106,9 @@ func (t *Table) loadSince(ctx context.Context, columns outbound.Columns, from in
 			keys = append(keys, key)
 		}
 	}
-	keys, err := t.filterKeys(ctx, keys)
-	if err != nil || len(keys) == 0 {
-		return err
+	keys = t.filterKeys(keys)
+	if len(keys) == 0 {
+		return nil
 	}
 	filter := allEnded()
 	filter.Keys = keys

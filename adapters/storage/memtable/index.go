@@ -2,13 +2,14 @@ package memtable
 
 import "context"
 
-// WantsIndex reports whether BuildIndexes would speed up queries. It does not block.
+// WantsIndex reports whether BuildIndexes would speed up queries or writes. It does not block.
 func (t *Table) WantsIndex() bool { return t.indexWanted.Load() }
 
-// BuildIndexes builds the series indexes that queries found stale. Appends and queries continue in the meantime. If ctx
-// is canceled, it stops after the current metric.
+// BuildIndexes builds the series indexes that queries found stale, and the filter of evicted keys. Appends and queries
+// continue in the meantime. If ctx is canceled, it stops after the current metric.
 func (t *Table) BuildIndexes(ctx context.Context) {
 	t.indexWanted.Store(false)
+	t.buildKeyFilter(ctx)
 	t.mu.RLock()
 	names := t.mu.catalog.WantedIndexes()
 	t.mu.RUnlock()

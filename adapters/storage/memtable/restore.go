@@ -48,6 +48,7 @@ func (t *Table) RestoreLate(late []catalog.Row) error {
 func (t *Table) RestoreEvicted(id catalog.MetricID, e catalog.Evicted) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.indexWanted.Store(true) // for the filter of their keys
 	return t.mu.catalog.RestoreEvicted(id, e)
 }
 

@@ -42,7 +42,7 @@ type Table struct {
 	indexWanted   atomic.Bool   // see WantsIndex
 	evictionDue   atomic.Bool   // see evict
 	ended         EndedIndex    // nil: no series is evicted
-	keys          *keyFilter    // only used by the appending goroutine: of the evicted series; nil until it is needed
+	keys          keyFilter     // of the evicted series
 	loaded        int           // only used by the appending goroutine: series loaded since the last eviction
 	tagged        struct {      // see tagIndexLocked
 		sync.Mutex

@@ -77,6 +77,8 @@ type File struct {
 
 	// The disk space, as in plan.Head.
 	space       atomic.Pointer[plan.Space]
+	endedSeries atomic.Int64
+	series      atomic.Pointer[plan.SeriesWeight]
 	released    atomic.Bool
 	punched     atomic.Int64
 	rewrittenAt atomic.Int64 // in ns since 1970
@@ -108,6 +110,7 @@ func New(o Options, id shard.ID, dir folder.Dir) *File {
 	f := &File{options: o, id: id, dir: dir}
 	f.runs.Store(new([]shardfile.Run))
 	f.space.Store(&plan.Space{})
+	f.series.Store(&plan.SeriesWeight{})
 	f.ended, f.end = context.WithCancelCause(context.Background())
 	return f
 }
@@ -166,6 +169,7 @@ func (f *File) State() plan.Head {
 		Space: f.Space(), Format: f.Format(), NeedsReopening: f.NeedsReopening(),
 		IsDamaged: damage != nil, DamagedWindows: damage.Spans(),
 		IsReleased: f.released.Load(), PunchedBytes: f.punched.Load(),
+		EndedSeries: f.endedSeries.Load(), Series: *f.series.Load(),
 		SinceRewrite: time.Since(time.Unix(0, f.rewrittenAt.Load())),
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// measure updates the file's Space.
+// measure updates the file's Space, and the number of its ended series.
 func (f *File) measure(ctx context.Context, l session.Lease) error {
 	bytes, free, err := l.Measure(ctx, f.catalog)
 	if err != nil || bytes == 0 { // DuckDB does not list a file that it has detached after a failure.
@@ -20,7 +20,36 @@ func (f *File) measure(ctx context.Context, l session.Lease) error {
 	freed := max(before.Used()-now.Used(), 0)
 	now.Deleted = max(before.Deleted-freed, 0)
 	f.space.Store(&now)
-	return nil
+	if f.Format() < shardfile.FormatEnded {
+		return nil
+	}
+	ended, err := shardfile.CountEnded(ctx, l.Conn, f.catalog)
+	if err == nil {
+		f.endedSeries.Store(ended)
+	}
+	return err
+}
+
+// WeighSeries updates plan.Head.Series. After an error the old size counts, so that seals go on.
+func (f *File) WeighSeries(ctx context.Context) error {
+	w, err := f.Lock()
+	if err != nil {
+		return err
+	}
+	defer w.Unlock()
+	if err := w.Reopen(ctx); err != nil {
+		return err
+	}
+	weight := plan.SeriesWeight{Bytes: f.series.Load().Bytes, Ended: f.endedSeries.Load()}
+	err = withFiles(ctx, session.Compactions, []*File{f}, func(ctx context.Context, l session.Lease) error {
+		blocks, err := shardfile.SeriesBlocks(ctx, l.Conn, f.catalog)
+		if err == nil {
+			weight.Bytes = int64(len(blocks)) * folder.BlockBytes
+		}
+		return err
+	})
+	f.series.Store(&weight)
+	return err
 }
 
 // Weigh updates the deleted part of the file's Space, and then calls use with a scale for its rows.

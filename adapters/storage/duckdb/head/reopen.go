@@ -111,10 +111,10 @@ func (f *File) attachAndReload(ctx context.Context, l session.Lease) error {
 		return failure.Corrupt(f.id,
 			fmt.Errorf("the file is at %d, and %d was durable: %w", state.Index, durable, shardfile.ErrContent))
 	}
+	f.format.Store(int64(format))
 	if err := f.loadRuns(ctx, l); err != nil {
 		return err
 	}
-	f.format.Store(int64(format))
 	f.guard.bump()
 	f.openings.Add(1)
 	f.invalid.Store(false)

@@ -27,6 +27,7 @@ const (
 	PunchHoles                // return the head's free blocks to the file system, without a copy
 	Review                    // weigh what is left of File
 	RewriteSealed             // replace the sealed files of Inputs by new ones, or by none
+	WeighSeries               // find out how much of the head is not samples
 	Seal                      // move Inputs from the head to sealed files
 	Scrub                     // compare File with its checksum
 	Compact                   // do Compactions within the head

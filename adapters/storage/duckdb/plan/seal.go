@@ -17,9 +17,13 @@ const (
 // FileWeightMax returns the weight from which a seal continues in another file.
 func (o Options) FileWeightMax() int64 { return o.SealBytes + o.SealBytes/2 }
 
-// seal moves the oldest settled windows out of the head.
+// seal moves the oldest settled windows out of the head. Ended series stay there, and may outweigh the samples many
+// times, so a seal that seems due first has them weighed.
 func (p planner) seal() Step {
 	inputs, bytes := p.nextSeal()
+	if len(inputs) > 0 && p.Head.EndedSeries != p.Head.Series.Ended {
+		return Step{Kind: WeighSeries}
+	}
 	if len(inputs) == 0 || !p.Disk.fits(bytes) {
 		return Step{}
 	}
@@ -55,7 +59,7 @@ func (s State) sealable() (windows [][]shardfile.Run, sampleBytes float64) {
 	if len(head) == 0 || !s.MaySeal {
 		return nil, 0
 	}
-	sampleBytes = SampleBytes(s.Head.Live(), head)
+	sampleBytes = SampleBytes(s.Head.sampleSpace(), head)
 	bytes := float64(shardfile.RowsOf(head)) * sampleBytes
 	if bytes < float64(s.SealBytes) {
 		return nil, 0

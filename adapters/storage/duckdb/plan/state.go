@@ -51,6 +51,20 @@ type Head struct {
 	IsReleased     bool             // the file system has got back the space of all removed rows
 	PunchedBytes   int64            // its free bytes when they last became holes
 	SinceRewrite   time.Duration
+	EndedSeries    int64
+	Series         SeriesWeight
+}
+
+// SeriesWeight is the result of the last step WeighSeries.
+type SeriesWeight struct {
+	Bytes int64 // of the tables of active and ended series
+	Ended int64 // the number of ended ones then
+}
+
+// sampleSpace estimates the space that the head's samples take, rather too high than too low.
+func (h Head) sampleSpace() int64 {
+	left := min(1, float64(h.EndedSeries)/float64(max(1, h.Series.Ended)))
+	return max(0, h.Live()-int64(float64(h.Series.Bytes)*left))
 }
 
 // Space is the size of a head and the unused part of it.

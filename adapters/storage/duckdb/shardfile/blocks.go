@@ -51,10 +51,25 @@ func UsedBlocks(ctx context.Context, c *engine.Conn, database string, format For
 	parts := []string{"SELECT block_id FROM pragma_metadata_info(" + engine.QuoteString(database) + ")"}
 	for _, t := range tables {
 		if hasTable(format, t.name) {
-			parts = append(parts, "SELECT unnest(list_append(additional_block_ids, block_id)) "+
-				"FROM pragma_storage_info("+engine.QuoteString(database+"."+t.name)+")")
+			parts = append(parts, selectBlocks(database, t.name))
 		}
 	}
+	return listBlocks(ctx, c, parts...)
+}
+
+// SeriesBlocks returns the blocks that hold the active and ended series of a file of FormatEnded.
+func SeriesBlocks(ctx context.Context, c *engine.Conn, database string) (map[int64]bool, error) {
+	return listBlocks(ctx, c,
+		selectBlocks(database, "series"), selectBlocks(database, "newest"), selectBlocks(database, "ended"))
+}
+
+func selectBlocks(database, table string) string {
+	return "SELECT unnest(list_append(additional_block_ids, block_id)) AS block_id " +
+		"FROM pragma_storage_info(" + engine.QuoteString(database+"."+table) + ")"
+}
+
+// listBlocks returns the blocks that any of some statements selects.
+func listBlocks(ctx context.Context, c *engine.Conn, parts ...string) (map[int64]bool, error) {
 	text := strings.Join(parts, " UNION ALL ")
 	used := map[int64]bool{}
 	// The parameter keeps the list out of the statement's cached plan.

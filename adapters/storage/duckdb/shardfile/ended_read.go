@@ -164,6 +164,15 @@ func LoadEvicted(ctx context.Context, c *engine.Conn, database string, table *me
 	return nil
 }
 
+// CountEnded returns the number of ended series. It does not read them.
+func CountEnded(ctx context.Context, c *engine.Conn, database string) (series int64, err error) {
+	summaries, err := readEvicted(ctx, c, database)
+	for _, e := range summaries {
+		series += int64(e.Count)
+	}
+	return series, err
+}
+
 func readEvicted(ctx context.Context, c *engine.Conn, database string) (map[catalog.MetricID]catalog.Evicted, error) {
 	summaries := map[catalog.MetricID]catalog.Evicted{}
 	err := c.Query(ctx, "SELECT metric_id, series, oldest, newest FROM "+database+".ended_metrics", nil,
