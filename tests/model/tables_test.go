@@ -168,6 +168,7 @@ var readers = []row{
 var checks = []row{
 	{name: "monitoring", weight: 3, do: (*world).checkMonitoring, essential: true},
 	{name: "heal", weight: 3, do: (*world).healAndAudit, essential: true},
+	{name: "space", weight: 1, needs: "seals", do: (*world).checkSpace},
 	{name: "settle", weight: 0.3, do: (*world).settle, essential: true},
 }
 
