@@ -14,7 +14,8 @@ type Flusher interface {
 
 // Erasure is the removal of deleted samples from files, which compaction does.
 type Erasure interface {
-	// CheckErased reports, without blocking, whether it is complete. The error says why compaction cannot go on with it.
+	// CheckErased reports, without blocking, whether it is complete. The error says why compaction cannot go on with
+	// it.
 	CheckErased() (isErased bool, obstacle error)
 }
 

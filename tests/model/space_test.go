@@ -77,7 +77,13 @@ func (w *world) mayBeLive(kind oracle.Kind, start time.Time) bool {
 // eachSealedDay reads the size of each metric and day from a sealed file.
 func (w *world) eachSealedDay(ctx context.Context, path string, use func(oracle.Kind, time.Time, int64)) error {
 	instance, err := engine.Open(engine.Options{
-		Directory: filepath.Dir(path), TempDirectory: w.dir, TempBytesMax: 1 << 20, MemoryBytesMax: 64 << 20, Threads: 1,
+		Directory: filepath.Dir(
+			path,
+		),
+		TempDirectory:  w.dir,
+		TempBytesMax:   1 << 20,
+		MemoryBytesMax: 64 << 20,
+		Threads:        1,
 	})
 	if err != nil {
 		return err

@@ -65,6 +65,13 @@ func (r *replica) readReplaced(ctx context.Context, columns outbound.Columns, in
 		return err
 	}
 	return r.head.Read(ctx, session.Queries, func(ctx context.Context, l session.Lease) error {
-		return shardfile.VerifyKeys(ctx, l.Conn, r.head.Catalog(), r.head.Format(), slices.Sorted(maps.Keys(metrics)), in)
+		return shardfile.VerifyKeys(
+			ctx,
+			l.Conn,
+			r.head.Catalog(),
+			r.head.Format(),
+			slices.Sorted(maps.Keys(metrics)),
+			in,
+		)
 	})
 }

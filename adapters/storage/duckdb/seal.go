@@ -108,7 +108,12 @@ func (j *sealJob) write(ctx context.Context) error {
 			Stream: r.head.ReaderBeside(l), Sealed: r.sealed.readerBeside(l),
 		}
 		j.outputs, err = shardfile.Seal{
-			Conn: l.Conn, Output: j, From: from, Format: j.state.Head.Format, Inputs: j.inputs, Cutoffs: j.state.Cutoffs,
+			Conn:      l.Conn,
+			Output:    j,
+			From:      from,
+			Format:    j.state.Head.Format,
+			Inputs:    j.inputs,
+			Cutoffs:   j.state.Cutoffs,
 			WeightMax: j.state.FileWeightMax(),
 		}.Write(ctx)
 		return errors.Join(err, j.detach(ctx))

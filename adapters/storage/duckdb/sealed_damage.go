@@ -136,7 +136,8 @@ type sealedReader struct {
 func (w *sealedReader) Read(b []byte) (int, error) {
 	n, err := w.Reader.Read(b)
 	s := w.set
-	if errors.Is(err, folder.ErrDamaged) && s.head.Ended().Err() == nil && len(shardfile.RunsOf(s.head.Runs(), w.file)) > 0 {
+	if errors.Is(err, folder.ErrDamaged) && s.head.Ended().Err() == nil &&
+		len(shardfile.RunsOf(s.head.Runs(), w.file)) > 0 {
 		err = s.reportBadFile(w.file, err, false)
 	}
 	return n, err

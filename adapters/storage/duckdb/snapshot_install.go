@@ -82,7 +82,12 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 }
 
 // install replaces old by the received snapshot. w is the Writer of old.
-func (s *Store) install(ctx context.Context, old *replica, w head.Writer, manifest []byte) (outbound.AppliedState, error) {
+func (s *Store) install(
+	ctx context.Context,
+	old *replica,
+	w head.Writer,
+	manifest []byte,
+) (outbound.AppliedState, error) {
 	none := outbound.AppliedState{}
 	m, err := snapshot.DecodeFor(manifest, snapshot.FormatDuckDB, old.id)
 	if err != nil {

@@ -110,7 +110,10 @@ func (w *receiver) keepSealed() error {
 		return err
 	}
 	// It may replace a damaged file that is still attached.
-	w.store.sessions.ForgetSealed(w.store.closing, func(catalog string) bool { return catalog == file.Catalog(w.replica.id) })
+	w.store.sessions.ForgetSealed(
+		w.store.closing,
+		func(catalog string) bool { return catalog == file.Catalog(w.replica.id) },
+	)
 	w.left = w.left[1:]
 	return w.open()
 }

@@ -39,6 +39,10 @@ func (r *replica) source(in metric.Interval, generation uint64) shardfile.Source
 // sourceOf returns the samples of some runs of r.
 func (r *replica) sourceOf(runs []shardfile.Run) shardfile.Source {
 	return shardfile.Source{
-		Shard: r.id, Catalog: r.head.Catalog(), Runs: runs, Stream: r.head.Reader(session.Queries), Sealed: r.sealed.stream,
+		Shard:   r.id,
+		Catalog: r.head.Catalog(),
+		Runs:    runs,
+		Stream:  r.head.Reader(session.Queries),
+		Sealed:  r.sealed.stream,
 	}
 }

@@ -17,9 +17,9 @@
 //	usage.go, destroy.go                measuring and removing a shard
 //
 // Sub-packages: plan decides the next step of maintenance, head owns the file that changes, and session the DuckDB
-// instance, which engine calls. shardfile defines and modifies the tables of a file, folder manages a shard's directory,
-// failure classifies errors, read executes queries, and cache holds data for them. DESIGN.md explains the design and
-// lists the lock order.
+// instance, which engine calls. shardfile defines and modifies the tables of a file, folder manages a shard's
+// directory, failure classifies errors, read executes queries, and cache holds data for them. DESIGN.md explains the
+// design and lists the lock order.
 package duckdb
 
 import (

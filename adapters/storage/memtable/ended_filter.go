@@ -12,8 +12,9 @@ import (
 // KeyHash returns the hash by which an EndedIndex finds a key. Files store it, so it must never change.
 func KeyHash(key string) uint32 { return uint32(xxhash.Sum64String(key)) }
 
-// keyFilter tells most keys that no evicted series has, which spares them a scan of the index. Its Bloom filter is built
-// in the background, since that reads every row; until then new keys are looked up. It is safe for concurrent use.
+// keyFilter tells most keys that no evicted series has, which spares them a scan of the index. Its Bloom filter is
+// built in the background, since that reads every row; until then new keys are looked up. It is safe for concurrent
+// use.
 type keyFilter struct {
 	mu       sync.Mutex
 	current  *bloomFilter // nil before the first is complete
@@ -118,7 +119,8 @@ func (f *keyFilter) build(ctx context.Context, index EndedIndex, keys int) error
 	}
 	f.building = nil
 	if err == nil {
-		// The index may have many more rows, of series whose deletion is not flushed yet. A rebuild would not help then.
+		// The index may have many more rows, of series whose deletion is not flushed yet. A rebuild would not help
+		// then.
 		next.room = max(next.room, len(next.words))
 		f.current = next
 	}

@@ -134,7 +134,10 @@ func (f *File) attachFile(ctx context.Context, l session.Lease) (format shardfil
 	if after, _ := folder.ReadHeaders(file); bytes.Equal(after, headers) {
 		return 0, fmt.Errorf("attach: %w", err)
 	}
-	return 0, failure.Unreadable(f.id, errors.Join(shardfile.Detach(ctx, l.Conn, f.catalog), folder.WriteHeaders(file, headers)))
+	return 0, failure.Unreadable(
+		f.id,
+		errors.Join(shardfile.Detach(ctx, l.Conn, f.catalog), folder.WriteHeaders(file, headers)),
+	)
 }
 
 // loadRuns measures the attached file and publishes its runs.

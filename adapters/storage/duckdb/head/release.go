@@ -14,7 +14,9 @@ import (
 // merges as many row groups with deleted rows as the disk has space for, and is repeated while that frees blocks.
 func (w Writer) PunchHoles(ctx context.Context, l session.Lease) error {
 	if err := w.punchFreeBlocks(ctx, l); err != nil {
-		w.released.Store(failure.IsCorruption(err)) // Listing the blocks reads some of them. Other steps must not wait for it.
+		w.released.Store(
+			failure.IsCorruption(err),
+		) // Listing the blocks reads some of them. Other steps must not wait for it.
 		return err
 	}
 	before := w.Space().Used()

@@ -71,8 +71,9 @@ func (f *File) ReopenForRead(ctx context.Context) (err error) {
 	return failure.Unreadable(f.id, err)
 }
 
-// attachRestored is attachAndReload after a failed write. What that write left in the page cache may never reach the disk,
-// even if a later fsync succeeds, so all of it that is still needed is written again. If that fails, the file stays unsynced.
+// attachRestored is attachAndReload after a failed write. What that write left in the page cache may never reach the
+// disk, even if a later fsync succeeds, so all of it that is still needed is written again. If that fails, the file
+// stays unsynced.
 func (f *File) attachRestored(ctx context.Context, l session.Lease) error {
 	f.guard.changes.Add(1) // The cache may hold data of a commit that is lost.
 	restored := f.dir.Restore(f.generation)

@@ -47,8 +47,8 @@ func (w Writer) Rewrite(ctx context.Context, l session.Lease, compactions [][]sh
 	return nil
 }
 
-// swap makes generation next the file, once it has been attached and has as many samples. Otherwise the file is reopened
-// with its old file. The caller holds the file's lock.
+// swap makes generation next the file, once it has been attached and has as many samples. Otherwise the file is
+// reopened with its old file. The caller holds the file's lock.
 func (w Writer) swap(ctx context.Context, l session.Lease, next uint64) error {
 	old, runs := w.generation, w.runs.Load()
 	w.generation = next

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// A head is rewritten when at least rewriteFreePercentMin of it is free. DuckDB reuses free blocks, but returns only
-	// those at the end of the file to the file system.
+	// A head is rewritten when at least rewriteFreePercentMin of it is free. DuckDB reuses free blocks, but returns
+	// only those at the end of the file to the file system.
 	rewriteFreePercentMin = 30
 	// rewriteInterval is the minimum time between two rewrites of a head, since later flushes would reuse the free
 	// blocks.

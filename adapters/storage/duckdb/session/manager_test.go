@@ -15,7 +15,11 @@ func TestFatalErrorNoticedLate(t *testing.T) {
 	restarts := 0
 	m, err := New(Options{
 		Engine: engine.Options{
-			Directory: t.TempDir(), TempDirectory: t.TempDir(), TempBytesMax: 1 << 20, MemoryBytesMax: 64 << 20, Threads: 1,
+			Directory:      t.TempDir(),
+			TempDirectory:  t.TempDir(),
+			TempBytesMax:   1 << 20,
+			MemoryBytesMax: 64 << 20,
+			Threads:        1,
 		},
 		QueriesMax: 1, OnShrunk: func() {}, OnRestart: func() { restarts++ },
 	})
