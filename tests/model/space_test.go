@@ -47,10 +47,15 @@ func (w *world) checkSealedFile(ctx context.Context, path string) error {
 		return err // Without an error, only a snapshot keeps the file.
 	}
 	weights, isLive := map[oracle.Kind]int64{}, map[oracle.Kind]bool{}
+	var days []time.Time
 	err = w.eachSealedDay(ctx, path, func(kind oracle.Kind, start time.Time, bytes int64) {
+		days = append(days, start)
 		weights[kind] += bytes
 		isLive[kind] = isLive[kind] || w.mayBeLive(kind, start)
 	})
+	if err != nil || w.hasCutoffAmong(days) {
+		return err
+	}
 	var all, dead int64
 	for kind, bytes := range weights {
 		all += bytes
@@ -58,10 +63,22 @@ func (w *world) checkSealedFile(ctx context.Context, path string) error {
 			dead += bytes
 		}
 	}
-	if err == nil && dead*100 >= all*deadPercentMax {
+	if dead*100 >= all*deadPercentMax {
 		return fmt.Errorf("%d of %d bytes are dead: weights %v, live %v", dead, all, weights, isLive)
 	}
-	return err
+	return nil
+}
+
+// hasCutoffAmong reports whether a retention or the archive may have passed some of days, but not all.
+func (w *world) hasCutoffAmong(days []time.Time) bool {
+	firstEnd := slices.MinFunc(days, time.Time.Compare).Add(day)
+	lastEnd := slices.MaxFunc(days, time.Time.Compare).Add(day)
+	for kind := range w.retention {
+		if w.isExpired(kind, firstEnd) && !w.isExpired(kind, lastEnd) {
+			return true
+		}
+	}
+	return firstEnd.Before(lastEnd) && !w.closedBefore().Before(firstEnd)
 }
 
 // mayBeLive reports whether a node may still need a metric's day. It keeps the day of a cut-off whole.

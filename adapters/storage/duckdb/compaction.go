@@ -57,6 +57,8 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 
 // takeStep executes the next step. Those that write plan it again as the head's Writer. The caller holds r.maintaining.
 func (s *Store) takeStep(ctx context.Context, r *replica, mode plan.Mode) (err error) {
+	s.steps.Add(1)
+	defer s.steps.Add(-1)
 	untilClosed, stop := head.UntilRetired(ctx, r.head)
 	defer stop()
 	switch step := plan.Next(s.stateOf(r), mode); step.Kind {

@@ -14,11 +14,12 @@ import (
 // hasWork reports whether there is a step of maintenance to do. It also keeps plan.Disk.WasFull up to date.
 func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
 	awaitsFlush := r.removedSinceCut.Load() || r.hasPendingCut()
+	mayUseReserve := s.steps.Load() > 0 // A running rewrite does not make the disk full: it gives that space back.
 	state := s.stateOf(r)
 	hasStep := r.sealed.untidy.Load() || plan.Next(state, mode).Kind != plan.Rest
-	if state.Disk.IsFull() {
+	if state.Disk.IsFull() && !mayUseReserve {
 		r.wasDiskFull.Store(true)
-	} else if !hasStep && !awaitsFlush {
+	} else if !state.Disk.IsFull() && !hasStep && !awaitsFlush {
 		r.wasDiskFull.Store(false)
 	}
 	return hasStep

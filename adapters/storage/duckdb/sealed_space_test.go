@@ -92,6 +92,28 @@ func TestFreeingGoesOnAboveTheReserve(t *testing.T) {
 	s.expectDropped(2000)
 }
 
+// TestOwnCopyDoesNotFillTheDisk polls the shard while a file that it is writing has entered the reserve.
+func TestOwnCopyDoesNotFillTheDisk(t *testing.T) {
+	t.Parallel()
+	s, disk := newMixedShard(t, 300)
+	s.node.options = s.node.options.WithFault(func(statement string) string {
+		if strings.HasPrefix(statement, "CREATE TABLE sealing") {
+			disk.Store(duckdb.DiskFreeBytesMinDefault - 1)
+			s.NeedsCompaction(0)
+			disk.Store(math.MaxInt64)
+		}
+		return ""
+	})
+	s.restart()
+	s.expire("debug", 4)
+	for day := range int64(2) {
+		appendNoise(t, s.Store, "cpu", 5+day, 10*daySamples)
+		s.flush()
+	}
+	s.expectDropped(0)
+	s.check(2)
+}
+
 func TestRemovedMetricLeavesTheDiskAndReturns(t *testing.T) {
 	t.Parallel()
 	s, _ := newMixedShard(t, 1000)

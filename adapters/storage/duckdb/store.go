@@ -167,6 +167,7 @@ type Store struct {
 	active       atomic.Int64  // the part of bytes that a cut would freeze
 	uncompressed atomic.Int64  // minimum size of these samples during log replay
 	short        chan struct{} // see Short
+	steps        atomic.Int64  // running steps of maintenance
 	totals       compactionCounters
 	pins         pins
 	reader       *read.Reader

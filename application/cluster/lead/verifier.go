@@ -74,9 +74,19 @@ func (v *Verifier) Flush(ctx context.Context) error {
 	if failed == nil {
 		return nil
 	}
+	advice := "try again"
+	if slices.ContainsFunc(errs, needsOperator) {
+		advice = "fix the cause, and flush again"
+	}
 	return fault.Newf(fault.Unavailable, "not_flushed",
-		"nodes that did not flush: %s; what they hold stays in their logs; try again", strings.Join(reasons, ", ")).
+		"nodes that did not flush: %s; no sample is lost; %s", strings.Join(reasons, ", "), advice).
 		WithDetail("nodes", failed).WithCause(errors.Join(errs...))
+}
+
+// needsOperator reports whether repeating a flush cannot help.
+func needsOperator(err error) bool {
+	kind := fault.KindOf(err)
+	return kind == fault.DiskFull || kind == fault.Corrupt
 }
 
 // each calls do for 0 to count-1, at most concurrencyMax concurrently, and waits for all calls.

@@ -213,7 +213,7 @@ func TestEveryNodeFlushesAlthoughOneFails(t *testing.T) {
 	err := v.Flush(t.Context())
 	wantCode(t, err, "not_flushed")
 	if want := "nodes that did not flush: a (the disk is full), c (no response in time); " +
-		"what they hold stays in their logs; try again"; fault.From(err).Message() != want || !errors.Is(err, full) {
+		"no sample is lost; fix the cause, and flush again"; fault.From(err).Message() != want || !errors.Is(err, full) {
 		t.Errorf("Flush=%q, want %q", fault.From(err).Message(), want)
 	}
 }

@@ -21,35 +21,56 @@ func (r Remains) LiveBytes(f *shardfile.Sealed) int64 {
 
 // Tally adds up the days of a sealed file to its Remains.
 type Tally struct {
-	cutoffs       shardfile.Cutoffs
-	masked        int64
-	live, expired map[catalog.MetricID]int64
+	cutoffs shardfile.Cutoffs
+	masked  int64
+	metrics map[catalog.MetricID]*metricTally
+}
+
+type metricTally struct {
+	live, expired int64
+	lastDay       int64 // its start
 }
 
 // NewTally returns an empty tally.
 func NewTally(cutoffs shardfile.Cutoffs) *Tally {
-	return &Tally{cutoffs: cutoffs, live: map[catalog.MetricID]int64{}, expired: map[catalog.MetricID]int64{}}
+	return &Tally{cutoffs: cutoffs, metrics: map[catalog.MetricID]*metricTally{}}
 }
 
 // Add adds a metric's day, of which masks leave unmaskedBytes.
 func (t *Tally) Add(day shardfile.DayTotal, unmaskedBytes int64) {
-	if int64(day.Day.Start()) < t.cutoffs.Of(day.Metric) {
-		t.expired[day.Metric] += day.Bytes
+	start, m := int64(day.Day.Start()), t.metrics[day.Metric]
+	if m == nil {
+		m = &metricTally{lastDay: start}
+		t.metrics[day.Metric] = m
+	}
+	m.lastDay = max(m.lastDay, start)
+	if start < t.cutoffs.Of(day.Metric) {
+		m.expired += day.Bytes
 		return
 	}
-	t.live[day.Metric] += unmaskedBytes
+	m.live += unmaskedBytes
 	t.masked += day.Bytes - unmaskedBytes
 }
 
 // Remains returns the weights.
 func (t *Tally) Remains() Remains {
 	remains := Remains{Masked: t.masked}
-	for _, bytes := range t.live {
-		remains.Live += bytes
+	liveByCutoff := map[int64]int64{}
+	for id, m := range t.metrics {
+		remains.Live += m.live
+		liveByCutoff[t.cutoffs.Of(id)] += m.live
 	}
-	for id, bytes := range t.expired {
-		if t.live[id] == 0 {
-			remains.ExpiredMetrics += bytes
+	for _, m := range t.metrics {
+		// A cut-off may have passed this metric only because it ended early. If that cut-off has much more to expire in
+		// the file, the metric leaves with the rest.
+		following := int64(0)
+		for cutoff, live := range liveByCutoff {
+			if cutoff > m.lastDay {
+				following += live
+			}
+		}
+		if m.live == 0 && following*100 <= remains.Live*expiredPercentMin {
+			remains.ExpiredMetrics += m.expired
 		}
 	}
 	return remains

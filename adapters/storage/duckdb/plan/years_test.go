@@ -178,6 +178,19 @@ func TestRewritesOfOrdinaryRetentions(t *testing.T) {
 	f(source{bytesPerDay: 5 << 20, keptDays: 30}, plan.Background, 80)
 }
 
+func TestShortLivedMetricsCauseNoRewrite(t *testing.T) {
+	w := &workload{simulatedShard: newShard(t)}
+	for w.today < 120 {
+		w.sources = append(w.sources, source{bytesPerDay: 20 << 20, keptDays: 60})
+		w.passDay()
+		w.sources[len(w.sources)-1].endedOn = w.today
+		w.checkBounds(1)
+	}
+	if w.rewritten > 0 {
+		t.Errorf("%d bytes were rewritten for a single retention period", w.rewritten)
+	}
+}
+
 func TestPinnedFileIsNotRewrittenInTheReserve(t *testing.T) {
 	w := &workload{simulatedShard: newShard(t)}
 	w.sources = []source{{bytesPerDay: sealBytes, keptDays: 9}, {bytesPerDay: 2, keptDays: 9}}
