@@ -195,6 +195,23 @@ func TestAccessLogFields(t *testing.T) {
 	}
 }
 
+func TestRejectedWritesAreLoggedAtABoundedRate(t *testing.T) {
+	rg := newRig(t, func(c *Config) { c.Logger = c.Logger.Level(zerolog.InfoLevel) })
+	rg.acceptWrites()
+	rg.do(request("POST", "/metrics", `{"metric_name":"a","value":1}`))
+	rg.do(request("GET", "/aggregate", ""))
+	if log := rg.log.String(); log != "" {
+		t.Errorf("a stored sample and a rejected query have logged %s", log)
+	}
+	for range 10 * sampledLinesMax {
+		rg.do(request("POST", "/metrics", `{"metric_name":"a","value":1,"timestamp":"yesterday"}`))
+	}
+	log := rg.log.String()
+	if strings.Count(log, "write rejected") > 2*sampledLinesMax || !strings.Contains(log, "yesterday") {
+		t.Errorf("logged %s, want up to %d lines with the reason", log, sampledLinesMax)
+	}
+}
+
 func TestUnauthenticatedRequestsCannotFloodLog(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -15,13 +16,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// logAccess writes one log line per request. Server errors, slow requests and denied requests are logged for operators,
-// all others at debug level. Lines for denied requests are sampled. It never logs credentials: from the query string it
-// logs only the parameters that describe a query.
+// logAccess writes one log line per request. Server errors, slow requests, denied requests and rejected writes are
+// logged for operators, all others at debug level. Lines for the last two are sampled. It never logs credentials: from
+// the query string it logs only the parameters that describe a query.
 func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.Route, duration time.Duration) {
 	level, message := zerolog.DebugLevel, "request"
 	slowAfter := time.Duration(s.slowAfter.Load())
 	slow := slowAfter > 0 && duration >= slowAfter
+	logger, reason := &s.config.Logger, ""
 	switch {
 	case x.Status == http.StatusInternalServerError:
 		level = zerolog.ErrorLevel
@@ -31,10 +33,13 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 		level = zerolog.WarnLevel
 	case x.Status == http.StatusUnauthorized, x.Status == http.StatusForbidden:
 		level = zerolog.InfoLevel // somebody may be guessing tokens
+	case x.Fault != nil && x.Authenticated && isWrite(found, r.Method):
+		level, message = zerolog.InfoLevel, "write rejected"
+		logger = new(s.rejectedWrites.of(x.Caller.Name()))
+		reason = fmt.Sprintf("%.500s", x.Fault.Message())
 	case slow:
 		level, message = zerolog.InfoLevel, "slow request"
 	}
-	logger := &s.config.Logger
 	if !x.Authenticated || x.Status == http.StatusForbidden {
 		logger = &s.anonymousLog
 	}
@@ -54,10 +59,18 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 			event = event.AnErr("error", x.Fault)
 		}
 	}
+	if reason != "" {
+		event = event.Str("reason", reason)
+	}
 	if x.Query.Route != "" {
 		event = event.Str("query", x.Query.Text).Str("span", x.Query.Span).Int64("samples_read", x.SamplesRead)
 	}
 	event.Msg(message)
+}
+
+func isWrite(route routes.Route, method string) bool {
+	operation, exists := route.Methods[method]
+	return exists && operation.Scope == access.Write
 }
 
 // logHandshake logs a failed TLS handshake.
@@ -65,8 +78,8 @@ func (s *Server) logHandshake(remote net.Addr, err error) {
 	s.anonymousLog.Info().Err(err).Stringer("remote", remote).Msg("tls handshake failed")
 }
 
-// rejectionLogs holds a sampled logger for each caller whose administrative requests are rejected, so that no caller
-// can flood the log or hide the attempts of another.
+// rejectionLogs holds a sampled logger for each caller whose requests are rejected, so that no caller can flood the log
+// or hide the attempts of another.
 type rejectionLogs struct {
 	logger zerolog.Logger
 	mu     struct {

@@ -56,7 +56,7 @@ const (
 	// low because clients without a token can use both. Further requests wait at the client.
 	streamsMax, frameBytesMax = 16, 16 << 10
 	// sampledLinesMax bounds the log lines per sampledLinesPeriod for unauthenticated requests, and for the rejected
-	// administrative requests of each caller.
+	// writes and the rejected administrative requests of each caller.
 	sampledLinesMax    = 20
 	sampledLinesPeriod = 10 * time.Second
 	// adminMargin is the time allowed for sending the response to an administrative request.

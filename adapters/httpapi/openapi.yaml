@@ -31,7 +31,7 @@ paths:
       operationId: writeSamples
       tags: [Samples]
       summary: Store samples
-      description: One sample, a JSON array, or one object per line. The write is atomic.
+      description: One sample, a JSON array, or one object per line. If a sample is invalid, none is stored. After a 5xx status, a timeout or a lost connection, a batch may be partly stored. Send it with an Idempotency-Key, and retry with the same key and the same bytes.
       parameters:
         - {name: Idempotency-Key, in: header, schema: {type: string, maxLength: 255}, description: A retry with the same key and body is applied once}
         - {name: replace, in: query, schema: {type: boolean, default: false}, description: "A sample with an id replaces that event; the others replace all samples without one at their series and timestamp"}
@@ -109,7 +109,7 @@ paths:
           description: Comma-separated list of AGGREGATIONS, p50 and other quantiles
         - {name: window, in: query, schema: {type: string}, example: 1h, description: "One result per window: 30s, 5m, 1h, 1d, 1w, 1mo, 1y"}
         - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
-        - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: The value of empty windows}
+        - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: "The value of empty windows. Without to, they end with the last sample, or reach now if from is relative"}
         - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
         - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
         - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -186,6 +187,9 @@ func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.A
 		}
 		if req.Fill, err = aggregate.ParseFill(text); err != nil {
 			return req, err
+		}
+		if from, _ := p.Get("from"); aggregate.IsRelativeTime(from) {
+			req.FillUntil = new(metric.Timestamp(p.Now.UnixMicro()))
 		}
 	}
 	if err := parseGroupSelection(p, &req); err != nil {

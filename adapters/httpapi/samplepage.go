@@ -132,7 +132,7 @@ func (s *Server) columnsOf(ctx context.Context, page *inbound.PageRequest) ([]ra
 		return nil, err
 	}
 	if listed.Truncated {
-		return nil, statement.ErrTooWide
+		return nil, statement.TooWide(of.Metric)
 	}
 	empty := make([]rawdata.Series, len(listed.Items))
 	for i, key := range listed.Items {

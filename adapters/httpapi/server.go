@@ -67,9 +67,10 @@ type Server struct {
 
 	slowAfter atomic.Int64 // nanoseconds; see SetSlowAfter
 
-	crossOrigin  http.CrossOriginProtection
-	anonymousLog zerolog.Logger // sampled, so that unauthenticated clients cannot flood the log
-	rejections   rejectionLogs
+	crossOrigin    http.CrossOriginProtection
+	anonymousLog   zerolog.Logger // sampled, so that unauthenticated clients cannot flood the log
+	rejections     rejectionLogs  // of administrative requests
+	rejectedWrites rejectionLogs
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -94,6 +95,7 @@ func New(config Config) (*Server, error) {
 	}
 	s.SetSlowAfter(config.SlowAfter)
 	s.anonymousLog, s.rejections.logger = sampled(config.Logger), config.Logger
+	s.rejectedWrites.logger = config.Logger
 	observer := config.Observer
 	s.influx, err = influx.New(influx.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded,

@@ -84,7 +84,8 @@ var rejections = map[Verdict]*fault.Error{
 	SeriesRemoved: fault.New(fault.Unavailable, "series_removed",
 		"a series was removed while samples of it were written; try again"),
 	KeyReused: fault.New(fault.Unprocessable, "idempotency_key_reused",
-		"the Idempotency-Key was used before with another body; use a new key for each write"),
+		"the Idempotency-Key was used before with another body, and that write may be stored; a retry must send "+
+			"the same bytes, also when they are compressed; use a new key only for other samples"),
 	KeysFull: fault.New(fault.Exhausted, "idempotency_window_full",
 		"too many Idempotency-Keys were used within the last hour; send the write again later, with the same key").
 		WithRetryAfter(fullRetryAfter),

@@ -7,6 +7,7 @@ type finisher struct {
 	query        Query
 	aggregations []Aggregation
 	fill         Fill
+	fillUntil    *metric.Timestamp
 	exact        *quantiles         // the exact quantiles, if any were requested
 	exactIndexes []int              // for each aggregation, its index in exact
 	first, last  metric.Timestamp   // starts of the first and last window to fill
@@ -19,6 +20,7 @@ type finisher struct {
 func newFinisher(req Request) *finisher {
 	f := &finisher{query: req.Query, aggregations: req.Aggregations, fill: req.Fill, exactIndexes: make([]int,
 		len(req.Aggregations))}
+	f.fillUntil = req.FillUntil
 	place := 0
 	for i, fn := range req.Aggregations {
 		if _, is := fn.Quantile(); is {
@@ -89,23 +91,40 @@ func (f *finisher) spanWindows(t Table) error {
 		f.first, f.last = min(f.first, first), max(f.last, last)
 	}
 	fromOpen, toOpen := r.From() == metric.TimestampMin, r.To() == metric.TimestampMax
-	if f.empty && (fromOpen || toOpen) {
-		return nil
-	}
-	f.empty = false
 	if !fromOpen {
 		f.first = w.Start(r.From())
 	}
-	if !toOpen {
-		f.last = w.Start(r.To())
+	if !fromOpen && toOpen && f.fillUntil != nil {
+		last := w.Start(*f.fillUntil)
+		if !f.empty {
+			last = max(last, f.last)
+		}
+		if err := f.spanTo(last); err == nil {
+			return nil
+		}
 	}
-	if err := CheckWindows(w, f.first, f.last); err != nil {
+	switch {
+	case f.empty && (fromOpen || toOpen):
+		return nil
+	case toOpen:
+		return f.spanTo(f.last)
+	}
+	return f.spanTo(w.Start(r.To()))
+}
+
+// spanTo sets the last window to fill. It changes nothing if that exceeds a limit.
+func (f *finisher) spanTo(last metric.Timestamp) error {
+	w := f.query.window
+	if err := CheckWindows(w, f.first, last); err != nil {
 		return err
 	}
-	f.windows = w.count(f.first, f.last, WindowsMax)
-	if f.windows*len(f.resultGroups) > CellsMax {
+	windows := w.count(f.first, last, WindowsMax)
+	if windows*len(f.resultGroups) > CellsMax {
 		return ErrTooManyCells.WithDetail("limit", CellsMax)
 	}
+	f.last = last
+	f.windows = windows
+	f.empty = false
 	return nil
 }
 

@@ -59,6 +59,23 @@ func ParseTimeIn(field, text string, now time.Time, latest bool, zone Zone) (met
 	return metric.NewTimestamp(zone.utc(int64(at)))
 }
 
+// ParseZonedTime parses those ISO 8601 times of ParseTime that have an offset.
+func ParseZonedTime(text string) (at metric.Timestamp, ok bool) {
+	text = strings.TrimSpace(text)
+	strict, ok := strictISO(text)
+	if !ok || isLocalTime(text) {
+		return 0, false
+	}
+	at, err := metric.ParseTimestamp("time", strict)
+	return at, err == nil
+}
+
+// IsRelativeTime reports whether text, which ParseTime accepts, is now or a duration before it.
+func IsRelativeTime(text string) bool {
+	text = strings.TrimSpace(text)
+	return strings.HasPrefix(text, "now") || strings.HasPrefix(text, "-")
+}
+
 // isLocalTime reports whether text, which ParseTime accepts, is a date or wall-clock time without an offset.
 func isLocalTime(text string) bool {
 	if m := looseISO.FindStringSubmatch(text); m != nil {

@@ -1,6 +1,9 @@
 package aggregate
 
-import "github.com/raftmetrics/raftmetrics/domain/fault"
+import (
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // Request is a client's complete query: a Query for partials, and how to compute the result from them.
 type Request struct {
@@ -9,6 +12,9 @@ type Request struct {
 	Fill         Fill
 	Ranking      *Ranking // nil: groups are ordered by their tags
 	Limit        int      // maximum number of groups in the result; 0: all
+	// FillUntil is a time that the filled windows of a range with an open end reach, unless that exceeds a limit. If it
+	// is nil, they end with the last sample.
+	FillUntil *metric.Timestamp
 	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
 	// DetailLead.
 	WithoutLead bool

@@ -18,7 +18,7 @@ var benchFields = [...]string{
 }
 
 // benchBody returns a batch of samples of 1,000 series, with two decimals and the given number of fields per line.
-func benchBody(fields int) []byte {
+func benchBody(fields, stepNanos int) []byte {
 	var b bytes.Buffer
 	for line := range benchSamples / fields {
 		fmt.Fprintf(&b, "cpu,host=host_%d,region=eu-west-1", line%100)
@@ -30,7 +30,7 @@ func benchBody(fields int) []byte {
 			fmt.Fprintf(&b, "%c%s=%d.%02d", separator, benchFields[(line/100+f)%len(benchFields)], line%100,
 				(line+f)%97)
 		}
-		fmt.Fprintf(&b, " 17225136%02d000000000\n", line%60)
+		fmt.Fprintf(&b, " 17225136%02d%09d\n", line%60, line*stepNanos)
 	}
 	return b.Bytes()
 }
@@ -46,13 +46,13 @@ func cpu(tb testing.TB) time.Duration {
 }
 
 func BenchmarkDecode(b *testing.B) {
-	for _, fields := range []int{1, 10} {
-		b.Run(fmt.Sprintf("fields=%d", fields), func(b *testing.B) {
+	for _, c := range []struct{ fields, stepNanos int }{{1, 0}, {10, 0}, {1, 1237}, {10, 1237}} {
+		b.Run(fmt.Sprintf("fields=%d,nanoseconds=%t", c.fields, c.stepNanos > 0), func(b *testing.B) {
 			cache, err := NewCache(seriescache.Config{})
 			if err != nil {
 				b.Fatal(err)
 			}
-			body, d := benchBody(fields), NewDecoder(cache, nil)
+			body, d := benchBody(c.fields, c.stepNanos), NewDecoder(cache, nil)
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
 			var reader bytes.Reader

@@ -46,9 +46,11 @@ type Options struct {
 
 // Skipped reports what was not decoded.
 type Skipped struct {
-	Lines  int      // bad lines
-	Fields int      // string fields
-	Names  []string // distinct metric names of the first string fields
+	Lines  int // bad lines
+	Fields int // string fields
+	// Collisions counts the samples that another one of their series replaces, although their nanoseconds differ.
+	Collisions int
+	Names      []string // distinct metric names of the first string fields and collisions
 }
 
 // Decoder turns lines into observations. It can be reused after Reset. It is not safe for concurrent use.
@@ -61,6 +63,7 @@ type Decoder struct {
 	lineCount    int    // lines before the current one
 	reported     []LineFault
 	point        point
+	fractions    fractions
 }
 
 // NewDecoder returns a decoder. Decoders share the cache and the index, which may be nil. With an index, the series of
@@ -75,7 +78,9 @@ func (d *Decoder) Reset() {
 	d.observations = d.observations[:0]
 	if cap(d.observations) > observationsKeptMax {
 		d.observations = nil
+		d.fractions = fractions{}
 	}
+	d.fractions.nanos = d.fractions.nanos[:0]
 	if cap(d.chunk) > chunkBytes {
 		d.chunk = nil
 	}
@@ -110,6 +115,7 @@ func (d *Decoder) Decode(r io.Reader, options Options) ([]metric.Observation, Sk
 			return nil, Skipped{}, err
 		}
 		if ended {
+			d.countCollisions()
 			return d.observations, d.skipped, d.batchFault()
 		}
 		held = copy(d.chunk, text[read:])
@@ -175,6 +181,9 @@ func (d *Decoder) accept() error {
 			return nil
 		}
 		d.observations = append(d.observations, o)
+	}
+	if p.nanos != 0 && p.timed {
+		d.fractions.set(len(d.observations)-len(p.values), len(d.observations), p.nanos)
 	}
 	d.countSkipped()
 	return nil

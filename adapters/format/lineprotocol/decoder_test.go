@@ -242,7 +242,7 @@ func TestReaderErrorsAreReturned(t *testing.T) {
 }
 
 func TestKnownSeriesCostNoAllocations(t *testing.T) {
-	d, body := newDecoder(t), benchBody(len(benchFields))
+	d, body := newDecoder(t), benchBody(len(benchFields), 0)
 	var reader bytes.Reader
 	decode := func() {
 		d.Reset()

@@ -47,7 +47,7 @@ func (p plainSample) observation() (metric.Observation, bool) {
 	o, err := metric.NewObservation(series, *p.Value)
 	if err == nil && p.Timestamp != nil {
 		var at metric.Timestamp
-		if at, err = metric.ParseTimestamp("timestamp", *p.Timestamp); err == nil {
+		if at, err = parseTimestamp([]byte(*p.Timestamp)); err == nil {
 			o, err = metric.NewObservationAt(series, at, *p.Value)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -186,10 +187,22 @@ func (d *Decoder) optionalText(f *fields, name, expected string) (text []byte, g
 func (d *Decoder) readTimestamp(f *fields) error {
 	text, given, err := d.optionalText(f, "timestamp", `a string such as "2024-08-01T12:00:00Z"`)
 	if given && f.problem == nil {
-		f.at, f.problem = metric.ParseTimestamp("timestamp", text)
+		f.at, f.problem = parseTimestamp(text)
 		f.timed = true
 	}
 	return err
+}
+
+// parseTimestamp tries RFC 3339 before the other forms of ISO 8601, since it needs no allocation.
+func parseTimestamp(text []byte) (metric.Timestamp, error) {
+	at, err := metric.ParseTimestamp("timestamp", text)
+	if err == nil {
+		return at, nil
+	}
+	if at, ok := aggregate.ParseZonedTime(string(text)); ok {
+		return at, nil
+	}
+	return 0, err
 }
 
 func (d *Decoder) readID(f *fields) error {

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// HeaderSkipped reports the string fields that a write skipped. It is sent with this capitalization, not Go's
-	// canonical one.
+	// HeaderSkipped reports the string fields that a write skipped, and the samples that share a microsecond with a
+	// later one. It is sent with this capitalization, not Go's canonical one.
 	HeaderSkipped = "X-RaftMetrics-Skipped"
 	// skippedBytesMax bounds that header's value.
 	skippedBytesMax = 512
@@ -88,6 +88,8 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	if skipped.Fields > 0 {
 		a.config.Skipped(skipped.Fields)
+	}
+	if skipped.Fields+skipped.Collisions > 0 {
 		x.Header()[HeaderSkipped] = []string{formatSkipped(skipped)}
 	}
 	if err == nil {
@@ -170,19 +172,23 @@ func (a *API) readLines(
 	return req, skipped, bad
 }
 
-// formatSkipped returns the number of string fields and the first of their metric names, URL-escaped so that any name
+// formatSkipped returns the number of skipped fields and the first of their metric names, URL-escaped so that any name
 // is valid in a header.
 func formatSkipped(skipped lineprotocol.Skipped) string {
 	var b strings.Builder
-	b.WriteString(strconv.Itoa(skipped.Fields))
+	var cause string
+	if skipped.Collisions > 0 {
+		cause = "; same-microsecond=" + strconv.Itoa(skipped.Collisions)
+	}
+	b.WriteString(strconv.Itoa(skipped.Fields + skipped.Collisions))
 	for i, name := range skipped.Names {
 		escaped := url.PathEscape(name)
-		if b.Len()+len(escaped) > skippedBytesMax-len("; …") {
+		if b.Len()+len(escaped)+len(cause) > skippedBytesMax-len("; …") {
 			break
 		}
 		b.WriteString([]string{"; ", ", "}[min(i, 1)] + escaped)
 	}
-	return b.String()
+	return b.String() + cause
 }
 
 // codes are the error codes of InfluxDB 2.x.

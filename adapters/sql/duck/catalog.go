@@ -163,9 +163,12 @@ func (r *run) catalogColumns(names []string) (function string, err error) {
 		names = listed.Names
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	described, err := r.do(wire.Request{Columns: names})
+	described, err := r.do(wire.Request{Columns: names, OmitWide: true})
 	if err != nil {
 		return "", err
+	}
+	for _, warning := range described.Warnings {
+		r.warn(warning)
 	}
 	var rows [][]string
 	for i, t := range described.Tables {

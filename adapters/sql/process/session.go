@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -86,23 +87,28 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 	case r.PromQL != nil:
 		response.Warnings, err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
 	default:
-		response.Tables, err = c.tables(ctx, r.Columns)
+		return c.tables(ctx, r)
 	}
 	return response, err
 }
 
-func (c *session) tables(ctx context.Context, names []string) ([]wire.Table, error) {
-	tables := make([]wire.Table, len(names))
-	for i, text := range names {
+func (c *session) tables(ctx context.Context, r *wire.Request) (wire.Trailer, error) {
+	response := wire.Trailer{Tables: make([]wire.Table, len(r.Columns))}
+	for i, text := range r.Columns {
 		name, err := metric.New(text)
 		if err != nil {
 			continue // no metric has such a name
 		}
-		if tables[i].TagKeys, tables[i].Exists, err = c.source.TagKeys(ctx, name); err != nil {
-			return nil, err
+		switch keys, exists, err := c.source.TagKeys(ctx, name); {
+		case err == nil:
+			response.Tables[i] = wire.Table{Exists: exists, TagKeys: keys}
+		case r.OmitWide && errors.Is(err, statement.ErrTooWide):
+			response.Warnings = append(response.Warnings, fault.From(err).Message()+"; its columns are not listed")
+		default:
+			return wire.Trailer{}, err
 		}
 	}
-	return tables, nil
+	return response, nil
 }
 
 func (c *session) count(ctx context.Context, s wire.Select) (int64, error) {

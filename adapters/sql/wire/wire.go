@@ -48,6 +48,8 @@ type Request struct {
 
 	// BytesMax bounds the series returned for Aggregate and PromQL, as Series.Bytes counts them.
 	BytesMax int64
+	// OmitWide has Columns treat a metric with too many tags as absent, and name it in Response.Warnings.
+	OmitWide bool
 }
 
 // Response is the node's reply to a Request. If the node cannot reply, it ends the process.

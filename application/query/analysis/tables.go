@@ -71,7 +71,7 @@ func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string
 	case err != nil:
 		return nil, false, err
 	case found.Truncated:
-		return nil, false, statement.ErrTooWide
+		return nil, false, statement.TooWide(name)
 	case len(found.Items) > 0:
 		return found.Items, true, nil
 	}

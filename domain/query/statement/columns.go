@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,12 @@ import (
 var ErrTooWide = fault.Newf(fault.Unprocessable, "too_many_columns",
 	"a metric has more than %d different tags, too many for a table with a column for each", TagsMax).
 	WithDetail("limit", TagsMax)
+
+// TooWide returns ErrTooWide with the name of the metric.
+func TooWide(name metric.Metric) error {
+	return ErrTooWide.WithKindAndMessage(ErrTooWide.Kind(), fmt.Sprintf(
+		"metric %q has more than %d different tags, too many for a table with a column for each", name, TagsMax))
+}
 
 // Samples is a table of samples that were read.
 type Samples struct {
@@ -32,7 +39,7 @@ func (s Samples) TagColumns() ([]string, error) {
 			distinct[tag.Key] = struct{}{}
 		}
 		if len(distinct) > TagsMax {
-			return nil, ErrTooWide
+			return nil, TooWide(s.Series[i].Series.Name())
 		}
 	}
 	return slices.Sorted(maps.Keys(distinct)), nil
