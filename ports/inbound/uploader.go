@@ -21,8 +21,10 @@ type ImportInput interface {
 type ImportIdentity struct {
 	// NamedTags are the keys that the user has chosen. Events with one ID are distinct if they differ in one of them.
 	NamedTags []string
-	// NewTags has the keys, by metric, that were inferred from a file, and that some stored series lack.
+	// NewTags has the keys, by metric, that are columns of a table, and that some stored series lack.
 	NewTags map[metric.Metric][]string
+	// DroppedTags has the keys, by metric, that stored series have, and that are no tags of a table.
+	DroppedTags map[metric.Metric][]string
 	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
 	// another event than its row, nothing is sent.
 	Moves bool
@@ -66,8 +68,8 @@ const (
 	TwoValues Doubling = iota + 1
 	// KnownID is a row whose ID and second are stored, or in another file, with other tags or another fraction.
 	KnownID
-	// NewTag is a row that is a stored sample with further tags.
-	NewTag
+	// OtherTags is a row that is a stored sample with other tag keys.
+	OtherTags
 	// DoubtfulID is a KnownID that may be another event, because the values differ or several events match.
 	DoubtfulID
 	// OtherSource is a KnownID that may be another event, because the input lacks further events with the stored tags.
@@ -78,6 +80,10 @@ const (
 type DoublingError struct {
 	Doubling Doubling
 	Matches  Matches
+	// For OtherTags, Stored has the stored samples that the input repeats. NeedsNewTags says that only the new tags
+	// keep some of its other rows apart.
+	Stored       merge.Region
+	NeedsNewTags bool
 }
 
 // Error implements error.

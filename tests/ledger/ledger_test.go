@@ -106,6 +106,19 @@ func (b *bookkeeper) importOtherShop() bool {
 	return b.settle(args, 4)
 }
 
+// followSummary runs the command after a summary that the owner knows to be right. Each order must then count once.
+func (b *bookkeeper) followSummary(stderr string) bool {
+	for _, c := range printed(stderr + b.stdout.String()) {
+		if !strings.HasPrefix(c.meaning, `if "amount"`) && !strings.HasPrefix(c.meaning, "to sum by") {
+			continue
+		}
+		code, said := b.follow(c)
+		fmt.Fprintf(&b.log, "%s: exit code %d\n%s", c.line, code, said)
+		return code == cli.ExitOK && b.count() <= len(b.ledger.orders)+len(b.ledger.others)
+	}
+	return true
+}
+
 // count returns the number of stored orders.
 func (b *bookkeeper) count() (n int) {
 	for _, total := range b.totals(b.metric) {
@@ -124,7 +137,7 @@ func (b *bookkeeper) settle(args []string, stopsLeft int) bool {
 	fmt.Fprintf(&b.log, "%q: exit code %d\n%s", args, code, stderr)
 	if code == cli.ExitOK {
 		b.hasWarned = b.hasWarned || routine.ReplaceAllString(stderr, "") != ""
-		return true
+		return b.followSummary(stderr)
 	}
 	b.hasStopped = true
 	_, stop, _ := strings.Cut(stderr, "raftmetrics: ")
@@ -141,26 +154,20 @@ func (b *bookkeeper) settle(args []string, stopsLeft int) bool {
 }
 
 var (
-	advice    = regexp.MustCompile(`(?m)^(.*):\n  raftmetrics (import .*)$`)
-	unproven  = regexp.MustCompile(`(?s)  stored: .*? at (\S+) is \S+ with the ID "(\d+)".* with rm --id`)
-	shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+	unproven = regexp.MustCompile(`(?s)  stored: .*? at (\S+) is \S+ with the ID "(\d+)".* with rm --id`)
 )
 
 // choose returns the commands of the first printed choice, unless the owner knows that another one is right.
 func (b *bookkeeper) choose(stop string) (commands [][]string) {
-	choices := advice.FindAllStringSubmatch(stop, -1)
-	chosen := max(0, slices.IndexFunc(choices, func(c []string) bool {
-		return strings.HasPrefix(c[1], "for 2025-10") || strings.HasPrefix(c[1], `if "amount"`)
-	}))
+	choices := printed(stop)
+	fit := func(c command) int {
+		return strings.Count(c.meaning, "for 2025-10") + strings.Count(c.meaning, `if "amount" has`) +
+			strings.Count(c.meaning, `"amount" is a quantity`)
+	}
 	for _, c := range choices {
-		if c[1] != choices[chosen][1] {
-			continue
+		if c.meaning == slices.MaxFunc(choices, func(a, b command) int { return fit(a) - fit(b) }).meaning {
+			commands = append(commands, c.steps()...)
 		}
-		words := shellWord.FindAllString(c[2], -1)
-		for i := range words {
-			words[i] = strings.Trim(words[i], "'")
-		}
-		commands = append(commands, words)
 	}
 	return commands
 }

@@ -36,6 +36,7 @@ type shop struct {
 	process *node.Process
 	client  *node.Client
 	folder  string
+	stdout  bytes.Buffer // of the last command
 }
 
 func newShop(t *testing.T, environment ...string) *shop {
@@ -63,10 +64,12 @@ func (s *shop) save(name, content string) string {
 
 // run runs a command, and returns its exit code and its standard error.
 func (s *shop) run(args ...string) (code int, stderr string) {
-	var out, messages bytes.Buffer
+	var messages bytes.Buffer
+	s.stdout.Reset()
 	if *external {
 		cmd := exec.CommandContext(s.t.Context(), nodetest.Binary(), args...)
 		cmd.Env = []string{"RAFTMETRICS_SERVER=" + s.process.URL, "AUTH_TOKEN=" + node.Token}
+		cmd.Stdout = &s.stdout
 		cmd.Stderr = &messages
 		_ = cmd.Run() // The exit code tells.
 		return cmd.ProcessState.ExitCode(), messages.String()
@@ -78,7 +81,7 @@ func (s *shop) run(args ...string) (code int, stderr string) {
 		Groups:   []string{commands.Data, commands.Cluster},
 		Commands: commands.All(connect, commands.ParseRules, upload.New, nil),
 	}
-	code = cli.Run(s.t.Context(), args, program, &out, &messages)
+	code = cli.Run(s.t.Context(), args, program, &s.stdout, &messages)
 	return code, messages.String()
 }
 

@@ -134,7 +134,9 @@ func TestImport(t *testing.T) {
 	f(two, "--metric m", 0, "stored"+summary, `m@1767323046=2 m{host="a"}@1767323045=1.5`)
 	f("timestamp,value\n2026-01-01,1\n2026-01-02,2\n", "--metric shorter", 0,
 		"skipped: 1 sample outside the retention;", "shorter@1767312000=2")
-	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m", 2, "is given with several --value", "")
+	f("ts,a,b\n2026-01-02,1,2\n", "--time ts --value a --value b --metric m", 0, "tags: column",
+		`m{column="a"}@1767312000=1 m{column="b"}@1767312000=2`)
+	f("ts,a,b\n2026-01-02,1,2\n2026-01-03,,\n", "", 0, "2 cells without a value", "a@1767312000=1 b@1767312000=2")
 	f(two, write(t, "bad", "timestamp,value\n2026-01-02,1\nnoon,1\n2026-01-03,1\n")+" --metric m", 2, "bad: line 3", "")
 	f("time,of,value\n1767323045,till,($2.50)\n1767323045,door,open\n", "--metric m", 0,
 		`skipped the series that have text instead of numbers: m{of="door"}`,

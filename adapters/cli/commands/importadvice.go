@@ -1,13 +1,11 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/spf13/pflag"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
@@ -17,9 +15,12 @@ import (
 )
 
 // explain adds the commands that settle it to the error that has stopped an import.
-func (f *fileRows) explain(err error) error {
+func (f *fileRows) explain(ctx context.Context, err error) error {
+	if f.report.Stored() > 0 && !f.options.dryRun { // Another reading would store those rows again.
+		return err
+	}
 	if d, is := errors.AsType[*samplefile.DoubtError](err); is {
-		return fmt.Errorf("%w%s", err, f.advice(d.Choices, f.args))
+		return fmt.Errorf("%w%s", err, f.advice(f.settle(ctx, d.Choices), f.args))
 	}
 	d, is := errors.AsType[*inbound.DoublingError](err)
 	if !is {
@@ -31,15 +32,15 @@ func (f *fileRows) explain(err error) error {
 	case d.Doubling == inbound.TwoValues:
 		problem = "an ID has two values, of which one would be lost; if the later row is a correction, move it to " +
 			"a second file"
-		if len(f.roles.Times) > 0 && f.options.file.ID != "" {
+		if len(f.roles.Times) > 0 && f.options.file.ID != "" && f.isUnused(ctx, f.inputRegion()) {
 			items := f.withTags("if the rows are items that all count", f.roles.Tags)
 			items.Flags = append(items.Flags, samplefile.Flag{Name: "id"}, samplefile.Flag{Name: "replace"})
 			advice = f.advice([]samplefile.Choice{items}, f.args)
 		}
-	case d.Doubling == inbound.NewTag:
-		problem = fmt.Sprintf("%s would count twice, because the stored samples lack the tags %s",
+	case d.Doubling == inbound.OtherTags:
+		problem = fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
 			plural(m.Count, "row"), show.Abbreviate(m.Tags))
-		advice = f.advice(f.newTagChoices(m), f.args)
+		advice = f.otherTagsAdvice(ctx, d)
 	case m.Other.Source != inbound.StoredSource:
 		problem = plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
 		advice = f.oneByOne(m) + f.advice(f.distinctChoices(m), f.args)
@@ -68,7 +69,7 @@ func differences(m inbound.Matches) string {
 }
 
 func moveChoice(meaning string) samplefile.Choice {
-	return samplefile.NewChoice(meaning, "move", "true")
+	return samplefile.NewChoice(meaning+" (--move deletes the stored copies)", "move", "true")
 }
 
 // oneByOne returns the commands with which each file moves the events of those before it, unless the values differ.
@@ -104,27 +105,68 @@ func (f *fileRows) distinctChoices(m inbound.Matches) []samplefile.Choice {
 	}
 	switch {
 	case !slices.ContainsFunc(m.Tags, isShared):
-		return []samplefile.Choice{againChoice(meaning)}
+		return []samplefile.Choice{{Meaning: onlyIfNew}}
 	case len(f.roles.Times) == 0:
 		return []samplefile.Choice{f.withTags(meaning, m.Tags)}
 	}
 	return []samplefile.Choice{f.withTags(meaning, f.roles.Tags)}
 }
 
-func againChoice(meaning string) samplefile.Choice {
-	c := samplefile.NewChoice(meaning, "again", "true")
-	c.Flags = append(c.Flags, samplefile.Flag{Name: "move"})
-	return c
-}
+// onlyIfNew has no command, since --again stores the rows once more each time that it is run.
+const onlyIfNew = "only if the rows are really new, such as another shop's: --again appends them all"
 
-func (f *fileRows) newTagChoices(m inbound.Matches) []samplefile.Choice {
-	same := f.withoutTags(m.Tags)
+// otherTagsAdvice returns the ways to count rows once that are stored with other tag keys.
+func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError) (advice string) {
+	m := d.Matches
+	hasIDs := !m.Other.ID.IsZero()
+	stored, isPossible := f.storedRoles(&d.Stored.Footprint)
+	same := stored.Choice("if they are the same rows, to keep the stored series")
 	for _, tag := range m.Row.Series.Tags().All() {
 		if slices.Contains(m.Tags, tag.Key) && tag.Value == m.Other.ID.String() {
-			same.Flags = append(same.Flags, samplefile.Flag{Name: "id", Values: []string{tag.Key}})
+			same = same.With(samplefile.Flag{Name: "id", Values: []string{tag.Key}})
 		}
 	}
-	return []samplefile.Choice{same, f.withTags("if the rows are new samples", f.roles.Tags)}
+	switch {
+	case hasIDs && !same.Sets("id"):
+		advice = "\nthe stored rows have IDs, so name their column with --id"
+	case isPossible && (hasIDs || !d.NeedsNewTags):
+		advice = f.advice([]samplefile.Choice{same}, f.args)
+	}
+	// The samples may be those of another source, which has got a constant tag.
+	hasOtherConstant := slices.ContainsFunc(d.Stored.Keys(), func(key string) bool {
+		isSupplied := slices.Contains(f.roles.All, key) || f.report.Tags[key]
+		return !isSupplied && len(d.Stored.Values(key)) == 1
+	})
+	switch both := stored.WithTags(f.roles.Tags...); {
+	case hasIDs:
+	case isPossible && len(both.Tags) > len(stored.Tags):
+		added := both.Choice("to add the tags " + show.Abbreviate(both.Tags[len(stored.Tags):]))
+		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), added)
+	case hasOtherConstant:
+		advice += "\nto store them with other tags, delete the first import with rm"
+	default:
+		own := f.keepingRoles(samplefile.Choice{Meaning: "to store them with only the tags of this command"})
+		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), own)
+	}
+	return advice + "\n" + onlyIfNew
+}
+
+// storedRoles returns the roles that give the rows the tags of stored series, if the table or constants supply them.
+func (f *fileRows) storedRoles(stored *merge.Footprint) (roles samplefile.Roles, isPossible bool) {
+	roles = f.roles
+	roles.Tags = nil
+	for _, key := range stored.Keys() {
+		switch values := stored.Values(key); {
+		case slices.Contains(f.roles.All, key):
+			roles = roles.WithTags(key)
+		case f.report.Tags[key]: // The command adds it already.
+		case len(values) == 1:
+			roles = roles.WithTags(key + "=" + values[0])
+		default:
+			return roles, false
+		}
+	}
+	return roles, !f.rolesDiffer && !roles.AreFixed
 }
 
 func (f *fileRows) withoutTags(keys []string) samplefile.Choice {
@@ -132,23 +174,18 @@ func (f *fileRows) withoutTags(keys []string) samplefile.Choice {
 	return f.withTags("to keep the stored series", kept)
 }
 
-// withTags names all tags. It also names the value column, since the other numeric columns would become values.
+// withTags names all tags, and the values.
 func (f *fileRows) withTags(meaning string, keys []string) samplefile.Choice {
-	if len(keys) == 0 {
-		keys = []string{""}
-	}
-	c := samplefile.NewChoice(meaning, "tag", keys...)
-	if len(f.roles.Values) == 1 && !f.roles.HasColumnTag {
-		c.Flags = append(c.Flags, samplefile.Flag{Name: "value", Values: f.roles.Values})
-	}
-	return c
+	roles := f.roles
+	roles.Tags = keys
+	return roles.Choice(meaning)
 }
 
 // warnOfMatches names the rows that may have been meant otherwise than they are stored.
 func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 	if m := found.RepeatedInFile; m.Count > 0 {
 		f.warnOf("the ID, time, tags and value of " + plural(m.Count, "row") + " repeat, and count once; " +
-			"without --id all count" + f.both(m))
+			"if they are items that all count, delete this import, and repeat it without --id" + f.both(m))
 	}
 	if m := found.Shared; m.Count > 0 {
 		f.warnOf("the ID and time of "+plural(m.Count, "row")+" repeat"+differences(m)+", and all count"+f.both(m),
@@ -200,59 +237,4 @@ func lineOf(s *session, path string, line int) string {
 		return fmt.Sprint("line ", line)
 	}
 	return fmt.Sprint("line ", line, " of ", show.Plain(path))
-}
-
-// advice returns two lines for each choice: its meaning, and the command for these files.
-func (f *fileRows) advice(choices []samplefile.Choice, paths []string) string {
-	var text strings.Builder
-	for _, c := range choices {
-		text.WriteString("\n" + c.Meaning + ":\n  " + show.Plain(f.commandWith(c.Flags, paths)))
-	}
-	return text.String()
-}
-
-// commandWith returns the running command with changed flags, and without its tokens.
-func (f *fileRows) commandWith(changes []samplefile.Flag, paths []string) string {
-	values := map[string][]string{}
-	f.cmd.Flags().Visit(func(flag *pflag.Flag) {
-		values[flag.Name] = []string{flag.Value.String()}
-		if list, is := flag.Value.(pflag.SliceValue); is {
-			values[flag.Name] = list.GetSlice()
-		}
-	})
-	for _, change := range changes {
-		var kept []string
-		if change.Name == "tag" {
-			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
-				return !strings.Contains(tag, "=") || slices.Contains(f.roles.Tags, tag)
-			})
-		}
-		values[change.Name] = append(kept, change.Values...)
-	}
-	words := []string{f.cmd.CommandPath()}
-	for _, path := range paths {
-		words = append(words, quoteIfNeeded(path))
-	}
-	for _, name := range sortedKeys(values) {
-		for _, value := range values[name] {
-			switch isSwitch := f.cmd.Flag(name).NoOptDefVal != ""; {
-			case strings.HasSuffix(name, "token"), isSwitch && value == "false":
-			case isSwitch:
-				words = append(words, "--"+name)
-			default:
-				words = append(words, "--"+name, quoteIfNeeded(value))
-			}
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-// plainWord matches what a shell takes as it is.
-var plainWord = regexp.MustCompile(`^[\w./:=+,@-]+$`)
-
-func quoteIfNeeded(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return shellWord(text)
 }

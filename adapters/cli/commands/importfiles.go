@@ -73,11 +73,14 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 				plural(report.Stored(), "sample"),
 			)
 		}
-		return rows.explain(err)
+		return rows.explain(ctx, err)
 	}
 	report.found = reply
 	rows.warnOfMatches(reply)
-	return report.print(s, o)
+	if err := report.print(s, o); err != nil {
+		return err
+	}
+	return rows.printAlternatives(ctx)
 }
 
 // cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.

@@ -25,7 +25,7 @@ func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
 	return stored
 }
 
-// noteTags records which tags of a file the user has named, and which are inferred.
+// noteTags records which tags of a file the user has named, and which are columns.
 func (f *fileRows) noteTags(in *input) {
 	f.namedTags = append(f.namedTags, sortedKeys(in.relabeler.Constants())...)
 	given := slices.DeleteFunc(slices.Clone(f.options.file.Tags), func(tag string) bool {
@@ -35,29 +35,47 @@ func (f *fileRows) noteTags(in *input) {
 		f.namedTags = append(f.namedTags, given...)
 		return
 	}
-	f.roles = in.Roles()
+	roles := in.Roles()
+	f.rolesDiffer = f.rolesDiffer || (f.hasTable() && !haveSameColumns(f.roles, roles))
+	f.roles = roles
+	f.columnTags = append(f.columnTags, roles.Tags...)
 	if f.roles.HasColumnTag {
 		f.namedTags = append(f.namedTags, samplefile.ColumnTag)
+		f.columnTags = append(f.columnTags, samplefile.ColumnTag)
 	}
 	if len(given) > 0 {
 		f.namedTags = append(f.namedTags, f.roles.Tags...)
-	} else {
-		f.inferredTags = append(f.inferredTags, f.roles.Tags...)
 	}
+}
+
+func (f *fileRows) hasTable() bool { return len(f.roles.Times) > 0 }
+
+func haveSameColumns(a, b samplefile.Roles) bool {
+	sorted := func(names []string) []string { return slices.Sorted(slices.Values(names)) }
+	return slices.Equal(sorted(a.Tags), sorted(b.Tags)) && slices.Equal(sorted(a.Values), sorted(b.Values))
 }
 
 // Identity implements inbound.ImportInput.
 func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 	identity := inbound.ImportIdentity{
-		NamedTags: slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
-		NewTags:   map[metric.Metric][]string{},
-		Moves:     f.options.move,
-		IsNew:     f.options.again,
+		NamedTags:   slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
+		NewTags:     map[metric.Metric][]string{},
+		DroppedTags: map[metric.Metric][]string{},
+		Moves:       f.options.move,
+		IsNew:       f.options.again,
 	}
 	for text, keys := range f.report.Metrics {
 		name, err := metric.New(text)
+		if err != nil || !f.hasTable() || f.options.again {
+			continue
+		}
+		for _, key := range f.storedTagsOf(ctx, text).keys {
+			if !keys[key] && !slices.Contains(f.columnTags, key) {
+				identity.DroppedTags[name] = append(identity.DroppedTags[name], key)
+			}
+		}
 		for _, key := range sortedKeys(keys) {
-			if err == nil && slices.Contains(f.inferredTags, key) && f.isLacking(ctx, text, key) {
+			if slices.Contains(f.columnTags, key) && f.isLacking(ctx, text, key) {
 				identity.NewTags[name] = append(identity.NewTags[name], key)
 			}
 		}

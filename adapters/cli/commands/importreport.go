@@ -89,13 +89,16 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.notef("skipped %s below the header, the first on %s; --no-comments imports rows that begin with #",
 			plural(c.Count, "comment"), lineOf(s, c.File, c.Line))
 	}
+	if arrays := r.notes.Arrays; len(arrays) > 0 {
+		s.warn([]string{samplefile.SkippedArrays(arrays)})
+	}
 	if r.shared > 0 {
 		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
 			"if they are overlapping exports, import them one by one with --replace, the newest last"})
 	}
 	if r.Differing > 0 {
 		s.warn([]string{"the server has other samples at the series and time of " + plural(r.Differing, "new row") +
-			", and both count; --replace corrects samples, and --id tells events apart"})
+			", and both count; --replace corrects samples"})
 	}
 	if o.replace && !o.move && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
@@ -167,13 +170,17 @@ func (r *importReport) summary() string {
 	parts := r.counts(show.Abbreviate(sortedKeys(r.Metrics)))
 	parts.add(len(r.Tags), "tags: "+show.Abbreviate(sortedKeys(r.Tags)))
 	var left clauses
-	notes := r.notes
-	left.add(notes.Gaps.Count, plural(notes.Gaps.Count, "row")+" without a value")
+	notes, gap := r.notes, "row"
+	if len(notes.Roles.Values) > 1 {
+		gap = "cell"
+	}
+	left.add(notes.Gaps.Count, plural(notes.Gaps.Count, gap)+" without a value")
 	left.add(notes.Untimed.Count, plural(notes.Untimed.Count, "row")+" without a time")
+	left.add(notes.OtherTables.Count, plural(notes.OtherTables.Count, "row")+" of later tables")
 	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
 	left.add(r.found.Superseded, plural(r.found.Superseded, "sample")+" that later lines replace")
 	left.add(notes.Strings.Count, plural(notes.Strings.Count, "text field"))
-	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored)+" (--value or --tag imports them)")
+	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored))
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	parts.add(len(notes.Zone), "times taken as "+notes.Zone)
 	if notes.Windows1252 {

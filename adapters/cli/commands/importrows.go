@@ -32,10 +32,13 @@ type fileRows struct {
 	paths   []string
 	report  *importReport
 
-	storedTags   map[string]storedTags // by metric
-	namedTags    []string              // see inbound.ImportIdentity
-	inferredTags []string
-	roles        samplefile.Roles // of the last table
+	storedTags  map[string]storedTags // by metric
+	namedTags   []string              // see inbound.ImportIdentity
+	columnTags  []string
+	roles       samplefile.Roles      // of the last table
+	rolesDiffer bool                  // between the tables
+	doubts      []samplefile.Doubt    // of which the import has warned
+	extensions  samplefile.Extensions // of the last table
 
 	streamed  []*input
 	databases map[string]uint32 // of line protocol, numbered from 0
@@ -94,8 +97,10 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 		return err
 	}
 	f.noteTags(in)
+	f.extensions = in.Extensions()
+	f.doubts = append(f.doubts, in.Doubts()...)
 	for _, d := range in.Doubts() {
-		f.warnOf(f.inFile(in.path, d.Problem).Error(), d.Choices...)
+		f.warnOf(f.inFile(in.path, d.Problem).Error())
 	}
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):

@@ -18,6 +18,7 @@ type Survey struct {
 	First, Last metric.Timestamp
 	Metrics     map[string]map[string]bool // their tag keys
 	Tags        map[string]bool
+	Footprint   merge.Footprint
 	Cutoffs     metric.Cutoffs // older samples can't be stored
 	Expired     int            // number of such samples
 
@@ -80,6 +81,7 @@ func (s *Survey) addSeries(series metric.Series) {
 	if !s.CountSeries(series.KeyHash()) {
 		return
 	}
+	s.Footprint.Add(series)
 	name := series.Name().String()
 	if s.Metrics[name] == nil {
 		s.Metrics[name] = map[string]bool{}

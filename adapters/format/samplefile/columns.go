@@ -15,20 +15,24 @@ import (
 
 // columns holds the roles of a table's columns. Columns that appear in no field are ignored.
 type columns struct {
-	names         []string
-	times         []int // one column, or a date column and a time-of-day column
-	hourly        bool  // the second time column holds hours
-	values        []valueColumn
-	tags          []int
-	metric        int // the column with the metric name, or -1
-	field         int // the column with the second part of the name, or -1
-	ignored       []string
-	stringColumns []int  // string columns, whose cells are skipped and counted
-	roles         []role // of numeric columns
-	export        bool   // the table is a RaftMetrics export
-	hasIDs        bool   // the rows are events
-	warnings      []Doubt
-	wide          bool // no option or name says which columns have the values, so all numeric ones may
+	names           []string
+	times           []int // one column, or a date column and a time-of-day column
+	hourly          bool  // the second time column holds hours
+	values          []valueColumn
+	tags            []int
+	metric          int // the column with the metric name, or -1
+	field           int // the column with the second part of the name, or -1
+	ignored         []string
+	stringColumns   []int  // string columns, whose cells are skipped and counted
+	roles           []role // of numeric columns
+	export          bool   // the table is a RaftMetrics export
+	hasIDs          bool   // the rows are events
+	warnings        []Doubt
+	extensions      Extensions
+	undecided       []int // numeric columns that are taken as tags only to advise that
+	hasUndecidedKey bool  // one of them tells rows with equal times apart
+	hasTags         bool  // they have been found
+	wide            bool  // no option or name says which columns have the values, so all numeric ones may
 }
 
 // hasStates reports whether the table is Home Assistant's history, where a state can be any string.
@@ -208,6 +212,11 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 	}, c.findValues, func(stats []columnStats, o Options) error {
 		return c.findTags(stats, o, l.rows)
 	}, func(stats []columnStats, o Options) error {
+		c.hasTags = true
+		if len(c.undecided) > 0 {
+			return c.askForTags(stats)
+		}
+		c.findSkipped(stats, o)
 		c.warnOfValues(stats, o)
 		return c.checkTimeColumn(stats, o, l.rows)
 	}}
@@ -261,7 +270,7 @@ func (c *columns) findTimes(stats []columnStats, o Options) (err error) {
 	if at < 0 {
 		at = columnOf(c.names, "time")
 		if at < 0 {
-			return fault.Field("--time", "is missing", "the column with the time: one of "+quoteNames(c.names))
+			return c.askForTime(stats)
 		}
 	}
 	c.times = []int{at}
@@ -392,6 +401,9 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 		}
 		at = c.withoutIdentifiers(at, stats, o)
 	}
+	if len(at) == 0 && len(c.undecided) > 0 {
+		return c.askForTags(stats)
+	}
 	if len(at) == 0 {
 		return fault.Field("--value", "is missing", "the columns with numbers: some of "+quoteNames(c.names))
 	}
@@ -402,19 +414,15 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	if len(clocks) > 1 {
 		at = clocks
 		if o.Metric == "" && c.metric < 0 {
-			return fault.Field("--metric", "is missing",
-				"the name of the metric, because the columns are named after times of day")
+			return askForMetric(fault.Field("--metric", "is missing",
+				"the name of the metric, because the columns are named after times of day"), o)
 		}
 	}
 	if o.Metric == "" && c.metric < 0 && len(at) == 1 && strings.EqualFold(c.names[at[0]], "value") {
-		return errNoMetric
-	}
-	if o.Metric != "" && len(o.Values) > 1 {
-		return fault.Field("--metric", "is given with several --value",
-			"neither, because each column becomes a metric with its own name")
+		return askForMetric(errNoMetric, o)
 	}
 	several := len(at) > 1
-	if o.Metric != "" && len(clocks) < 2 && len(names) == 0 && o.TagsOf != nil {
+	if o.Metric != "" && len(clocks) < 2 && len(names) != 1 && o.TagsOf != nil {
 		keys, stored := o.TagsOf(o.Metric)
 		if stored && several && !slices.Contains(keys, ColumnTag) {
 			return stop(fault.Field("--value", "is missing", "one of the columns with values, because "+o.Metric+
@@ -509,7 +517,7 @@ func (c *columns) findTags(stats []columnStats, o Options, rows [][]string) (err
 			c.tags = append(c.tags, i)
 		case k.isTimed() && !k.isNumeric() || k.isClock() || k.isNumeric() && c.roles[i] != asTag,
 			apart && (remarks.MatchString(c.names[i]) && k.isRemark(len(rows)) || k.isRowID(c.names[i])):
-			c.ignored = append(c.ignored, c.names[i])
+			// skipped
 		default:
 			c.tags = append(c.tags, i)
 		}
@@ -569,7 +577,7 @@ func (c *columns) findExported(_ []columnStats, o Options) error {
 	if o.Metric == "" {
 		c.metric = columnOf(c.names, "metric_name")
 		if c.metric < 0 {
-			return errNoMetric
+			return askForMetric(errNoMetric, o)
 		}
 	}
 	for i := range c.names[2:] {

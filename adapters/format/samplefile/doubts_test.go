@@ -16,8 +16,14 @@ func judge(content string, o samplefile.Options) string {
 		return io.NopCloser(strings.NewReader(strings.ReplaceAll(content, "|", "\n"))), nil
 	}, o)
 	first := func(d samplefile.Doubt) string {
-		flag := d.Choices[0].Flags[0]
-		return " --" + flag.Name + " " + strings.Join(flag.Values, ",")
+		if len(d.Choices) == 0 {
+			return ": " + d.Problem.Error()
+		}
+		var text strings.Builder
+		for _, flag := range d.Choices[0].Flags {
+			text.WriteString(" --" + flag.Name + " " + strings.Join(flag.Values, ","))
+		}
+		return text.String()
 	}
 	if d, is := errors.AsType[*samplefile.DoubtError](err); is {
 		return "stop" + first(d.Doubt)
@@ -49,18 +55,19 @@ func TestDoubts(t *testing.T) {
 	// Identifiers and amounts.
 	const customers = "order,date,customer,cents|1,2025-11-27,04711,10|2,2025-11-28,04711,20"
 	f(events, customers, "date/cents/customer")
-	f(valued, customers, "date/cents/ warn --tag customer")
+	f(valued, customers, "date/cents/ warn --tag customer --value cents")
 	f(plain, "date,Invoice No,cents|2025-11-27,17,10|2025-11-28,18,20", "date/cents/Invoice No")
 	f(plain, "date,user,system|2025-11-27,17,10|2025-11-28,18,20", "date/user,system/")
-	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "date/month,v/ warn --value month")
+	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "date/month,v/ warn --tag  --value month")
 	f(plain, "date,direction|2025-11-27,045|2025-11-28,180", "date/direction/")
-	f(events, "order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3", "date/cents,items/ warn --value cents")
+	f(events, "order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3", "date/cents,items/ warn --tag  --value cents")
 	f(plain, "date,total,items|2025-11-27,25.00 USD,1|2025-11-28,5.00 USD,3", "stop --value total")
 
 	// Roles that are decided.
 	f(stored, "time,note,v|2025-11-27,a,1|2025-11-27,,2|2025-11-28,b,3", "time/v/")
 	f(stored, "time,due,v|2025-11-27,2025-12-27,1|2025-11-28,2025-12-28,2", "time/v/due")
-	f(stored, "time,sensor_id,v|2025-11-27,1,5.5|2025-11-27,2,6.5|2025-11-28,1,7.5|2025-11-28,2,8.5", "stop --value v")
+	f(stored, "time,sensor_id,v|2025-11-27,1,5.5|2025-11-27,2,6.5|2025-11-28,1,7.5|2025-11-28,2,8.5",
+		"stop --tag sensor_id --value v")
 	f(stored, "time,Invoice No,v|2025-11-27,17,5.5|2025-11-27,18,6.5|2025-11-28,19,7.5", "time/v/")
 	untagged := plain
 	untagged.Tags = []string{""}
@@ -69,17 +76,43 @@ func TestDoubts(t *testing.T) {
 	// Time columns.
 	const period = "order,billed,used,cents|a,2025-11-01,2025-11-27,1|b,2025-11-01,2025-11-28,2"
 	f(valued, period, "stop --time used")
-	f(valued, strings.Replace(period, "billed", "date", 1), "date/cents/ warn --time used")
+	f(valued, strings.Replace(period, "billed", "date", 1), "date/cents/ warn --time date")
 	f(
 		plain,
 		"host,scraped,booted,v|a,2025-11-01,2025-10-27,1|b,2025-11-01,2025-10-28,2",
-		"scraped/v/host warn --time booted",
+		"scraped/v/host warn --time scraped",
 	)
 	f(plain, "host,time,booted,v|a,2025-11-01,2025-10-27,1|b,2025-11-01,2025-10-28,2", "time/v/host")
 	f(valued, "order,bill/InvoiceId,used,cents|a,1873450921,2025-11-27,1", "used/cents/bill/InvoiceId")
 	f(plain, "date_id,v|20251127,1", "date_id/v/")
 
+	f(plain, "Ordered,Shipped,v|2025-11-01,2025-11-03,1.5|2025-11-01,2025-11-04,2.5", "Ordered/v/ warn --time Ordered")
+	f(plain, "Country,Year,v|Peru,1885,1.5|Peru,1886,2.5", "stop --time Year")
+	f(plain, "Day,v|45988.5,1|45989.5,2", "stop --time Day --time-format excel")
+	f(plain, "year,month,v|2025,1,5", `stop: the date is split over several of the columns "year", "month", "v"; `+
+		"expected it in one, such as 2025-11-27")
+
+	// Headers.
+	const usage = "Start Date,2025-11-01,,|From,Meter,Usage,Unit|2025-11-01 10:00,a,0.5,kWh|2025-11-01 11:00,a,1.5,kWh"
+	for _, preamble := range []string{"", "Meter Number,55500123,,|", "Name,Smith,,|"} {
+		f(plain, preamble+usage, "stop --time From")
+	}
+	f(plain, "date,close|11:30,21.75|2025-11-01,20.5|2025-11-02,20.5", "stop --time date")
+	f(plain, "date,close|Total,41|2025-11-01,20.5|2025-11-02,20.5", "stop --time date")
+	f(plain, "Country,Year,Value|Peru,1998,19000000|Peru,1999,20010203|Peru,2000,21999999", "stop --time Year")
+	f(plain, "Station,Depth,Depth|Date,10,20|2025-11-01,1.5,2.5", "Date/10,20/")
+	f(plain, "# a|# b|# c|# time;v|2025-11-01;1.5", "time/v/")
+	f(plain, "time,s,v|2025-11-01,é\xe9,1", "line 2 is only partly UTF-8; expected one encoding, so save the file as UTF-8")
+
+	// Further tables.
+	f(plain, "# time;a;b|2025-11-01;1.5;2|# time;c|2025-11-01;3.5|2025-11-02;3.5", "stop --value a,b")
+	f(plain, "# time;a;b|2025-11-01;1.5;2|# time;a;b|2025-11-02;3.5;2|# time;a|2025-11-03;1", "time/a,b/")
+	f(plain, "# time;a|"+strings.Repeat("2025-11-01;1.5|", 10_000)+"# time;b|2025-11-01;2",
+		"line 10002 begins a table with other columns; expected each table in a file of its own, or --value with "+
+			"columns that only the first one has")
+
 	// Zones.
+	f(plain, "time,tz,v|2025-11-01 03:30,Coordinated Universal Time,1", "time/v/tz warn --time-zone UTC")
 	f(
 		plain,
 		"Date,Time,TimeZone,v|2025-11-01,03:30,PDT,1|2025-11-03,03:30,PST,1",
@@ -110,5 +143,21 @@ func TestDoubts(t *testing.T) {
 		want,
 	) {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestSkippedPartsAreNamed(t *testing.T) {
+	o := options(t)
+	o.Tags = []string{"host"}
+	_, notes := read("time,v,,host,site,\n2025-11-01,1,7,a,b,\n", o)
+	if got, want := strings.Join(notes.Ignored, ", "), "3 (no name), site"; got != want {
+		t.Errorf("skipped the columns %q, want %q", got, want)
+	}
+	_, notes = read(`{"time":"2025-11-01","v":1,"none":[],"in":{"points":[{"v":2}]}}`, options(t))
+	if got := strings.Join(notes.Arrays, ", "); got != "in.points" {
+		t.Errorf("skipped the arrays %q, want in.points", got)
+	}
+	if got, _ := read(`{"label":"a","points":[{"v":2}]}`, options(t)); !strings.Contains(got, `arrays "points"`) {
+		t.Errorf("got %q, want an error that names the array", got)
 	}
 }

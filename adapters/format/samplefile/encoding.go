@@ -122,6 +122,9 @@ func detectEncoding(in *bufio.Reader) (s textEncoding, err error) {
 		}
 		held = copy(chunk, text)
 	}
+	if wrong > 0 && wide == wrong {
+		return s, invalid("line %d is only partly UTF-8; expected one encoding, so save the file as UTF-8", wrong)
+	}
 	if wrong > 0 && wide > 0 {
 		return s, invalid("line %d is not UTF-8, but line %d is; expected one encoding", wrong, wide)
 	}

@@ -54,14 +54,6 @@ func (c *columns) valueCandidates(stats []columnStats) (at []int) {
 	return at
 }
 
-func (c *columns) valueChoices(at []int) (choices []Choice) {
-	const choicesMax = 5
-	for _, name := range c.namesOf(at[:min(len(at), choicesMax)]) {
-		choices = append(choices, NewChoice("if "+quote(name)+" has the values", "value", name))
-	}
-	return choices
-}
-
 // withoutIdentifiers returns the inferred value columns without those that identify something, unless all do. In a new
 // metric, those whose numbers repeat become tags.
 func (c *columns) withoutIdentifiers(at []int, stats []columnStats, o Options) []int {
@@ -119,9 +111,9 @@ func (c *columns) warnOfValues(stats []columnStats, o Options) {
 			"the numbers in ", quoteNames(c.namesOf(slices.DeleteFunc(slices.Clone(candidates), c.isValue))),
 			" are not taken as values"))
 	}
-	if _, isStored := c.storedTags(o); len(unused) > 0 && c.hasIDs && !isStored {
-		tags := c.namesOf(slices.Concat(c.tags, unused))
-		c.warnings = append(c.warnings, doubt([]Choice{NewChoice("to sum by them", "tag", tags...)},
+	if _, isStored := c.storedTags(o); len(unused) > 0 && c.hasIDs && len(o.Tags) == 0 && !isStored {
+		tagged := c.used().WithTags(c.namesOf(unused)...)
+		c.warnings = append(c.warnings, doubt([]Choice{tagged.Choice("to sum by them")},
 			"the numbers in ", quoteNames(c.namesOf(unused)), " are no tag, so their totals are lost"))
 	}
 }

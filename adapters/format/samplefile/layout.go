@@ -29,7 +29,9 @@ type layout struct {
 	groups    []string // "true" for each group key column, if it is annotated
 	comments  commentRule
 	rows      [][]string
-	records   bool // it is JSON, see records
+	records   bool      // it is JSON, see records
+	arrays    []string  // the members of those that are skipped
+	others    []section // the further tables in the head
 }
 
 // annotate records an annotation line that precedes the header.
@@ -87,26 +89,26 @@ func layoutOf(head string, o Options) (best layout, err error) {
 				"or ndjson, influx or prometheus",
 				read[0].line, quote(read[0].cells[0]))
 	}
-	at := headerOf(read, widest, withoutEmpty(slices.Concat(o.Times, o.Values, o.Tags)))
-	if at < 0 {
+	wanted := withoutEmpty(slices.Concat(o.Times, o.Values, o.Tags))
+	at := headerOf(read, widest, wanted)
+	if at < 0 && namesBelow(read, 0) < 0 {
 		return best, invalid("line %d is %s; expected a line with the names of the columns first",
 			read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
 	}
-	best.line, best.written = read[at].line, read[at].cells
-	for i, name := range read[at].cells {
-		name = strings.TrimSpace(name)
-		if i == 0 {
-			name = strings.TrimSpace(strings.TrimLeft(name, "#"))
-		}
-		best.header = append(best.header, name)
+	if at, err = checkHeader(read, max(at, 0), wanted); err != nil {
+		return best, err
 	}
+	best.line, best.written = read[at].line, read[at].cells
+	best.header = read[at].names()
 	for _, r := range read[:at] {
 		best.annotate(r.cells)
 	}
 	best.annotated = best.annotated || !slices.ContainsFunc([]string{"_time", "_value", "_field", "_measurement"},
 		func(name string) bool { return !slices.Contains(best.header, name) })
-	best.comments = newCommentRule(best, read[at+1:], o)
-	for _, r := range read[at+1:] {
+	var own []row
+	own, best.others = splitTables(read, at)
+	best.comments = newCommentRule(best, own, o)
+	for _, r := range own {
 		if !best.comments.isComment(r) {
 			best.rows = append(best.rows, r.cells)
 		}
@@ -145,9 +147,11 @@ func isEmptyRow(cells []string) bool {
 
 // usualWidth returns the most common number of cells per row, and how many rows have it.
 func usualWidth(read []row) (count, width int) {
-	counts := map[int]int{}
+	counts := map[int]int{1: 0}
 	for _, r := range read {
-		counts[len(r.cells)]++
+		if len(r.cells) > 1 || !r.isHashed() { // Comments may outnumber the rows.
+			counts[len(r.cells)]++
+		}
 	}
 	for w, n := range counts {
 		if n > count || n == count && w > width {

@@ -9,12 +9,14 @@ import (
 
 // Notes tell the user how a file was interpreted.
 type Notes struct {
-	Gaps     Skipped // rows or cells without a value
-	Strings  Skipped // string values
-	Untimed  Skipped // rows without a time, such as totals
-	Comments Skipped // below the header of a table; they may be meant as rows
+	Gaps        Skipped // cells without a value
+	Strings     Skipped // string values
+	Untimed     Skipped // rows without a time, such as totals
+	Comments    Skipped // below the header of a table; they may be meant as rows
+	OtherTables Skipped // rows of the tables that lack the named values
 
 	Ignored      []string        // ignored columns
+	Arrays       []string        // ignored members of JSON records
 	Zone         string          // of times without an offset, "" if there were none
 	Windows1252  bool            // whether the file was decoded as Windows-1252
 	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
@@ -44,6 +46,10 @@ type Roles struct {
 	ID                  string
 	// HasColumnTag says that the tag ColumnTag has the name of each value's column.
 	HasColumnTag bool
+	// All has every column, used or not.
+	All []string
+	// AreFixed says that the format prescribes the roles, as in an export. Naming a column would turn that off.
+	AreFixed bool
 }
 
 // Sum is that of the values in a column.
@@ -99,6 +105,8 @@ func (n *Notes) Add(o Notes, file string) {
 	for key := range o.StringSeries {
 		n.addStringSeries(key)
 	}
+	n.OtherTables.Add(o.OtherTables.Count, file, o.OtherTables.Line)
+	n.Arrays = union(n.Arrays, o.Arrays)
 	n.Ignored = union(n.Ignored, o.Ignored)
 	if n.Zone == "" {
 		n.Zone = o.Zone

@@ -203,7 +203,7 @@ func (n *numberParser) read(text string, line int) (float64, error) {
 	if unit != n.unit && n.unit != "" {
 		return 0, n.reject(text, line, "a number in "+n.unit+", as on line "+strconv.Itoa(n.unitLine))
 	}
-	return 0, n.reject(text, line, "a number with a decimal "+marks[n.mark]+", or --tag if it is none")
+	return 0, n.reject(text, line, "a number with a decimal "+marks[n.mark])
 }
 
 // checkUnits rejects different units within one metric.

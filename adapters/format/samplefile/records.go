@@ -13,6 +13,7 @@ import (
 const (
 	recordNamesMax = 10_000 // distinct members across all records of a file
 	recordDepthMax = 100
+	arraysNamedMax = 100
 )
 
 // records reads JSON objects that are not samples as rows of a table, with a column for each member. A nested member is
@@ -21,6 +22,7 @@ type records struct {
 	objects objectFormat
 	names   []string
 	at      map[string]int // by name
+	arrays  []string       // the first members that are arrays with elements
 	isHead  func() bool    // see Options
 }
 
@@ -47,7 +49,7 @@ func recordsLayout(text func() (io.Reader, error), o Options) (l layout, err err
 	for {
 		cells, err := r.next(true)
 		if errors.Is(err, io.EOF) {
-			return layout{separator: ',', header: r.names, written: r.names, records: true, rows: l.rows}, nil
+			return layout{separator: ',', header: r.names, written: r.names, records: true, rows: l.rows, arrays: r.arrays}, nil
 		}
 		if err != nil {
 			return l, err
@@ -82,7 +84,7 @@ func (r *records) next(addColumns bool) ([]string, error) {
 	d := json.NewDecoder(bytes.NewReader(r.objects.object))
 	d.UseNumber()
 	unknown := ""
-	err := members(d, 0, "", func(name, text string) {
+	err := r.members(d, 0, "", func(name, text string) {
 		at, known := r.at[name]
 		if !known && !addColumns {
 			unknown = name
@@ -105,7 +107,7 @@ func (r *records) next(addColumns bool) ([]string, error) {
 }
 
 // members calls use with each string, number and boolean in the next JSON value. Arrays are skipped.
-func members(d *json.Decoder, depth int, name string, use func(name, text string)) error {
+func (r *records) members(d *json.Decoder, depth int, name string, use func(name, text string)) error {
 	token, err := d.Token()
 	if err != nil {
 		return err
@@ -117,13 +119,13 @@ func members(d *json.Decoder, depth int, name string, use func(name, text string
 	case json.Delim:
 		for d.More() {
 			if t == '[' {
-				err = members(d, depth+1, "", func(string, string) {})
+				err = r.skipElement(d, depth+1, name)
 			} else if token, err = d.Token(); err == nil {
 				member, _ := token.(string)
 				if name != "" {
 					member = name + "." + member
 				}
-				err = members(d, depth+1, member, use)
+				err = r.members(d, depth+1, member, use)
 			}
 			if err != nil {
 				return err
@@ -141,4 +143,17 @@ func members(d *json.Decoder, depth int, name string, use func(name, text string
 		use(name, "")
 	}
 	return nil
+}
+
+// skipElement skips the next element of an array, and records the array's name.
+func (r *records) skipElement(d *json.Decoder, depth int, array string) error {
+	if len(r.arrays) < arraysNamedMax {
+		r.arrays = union(r.arrays, []string{array})
+	}
+	return r.members(d, depth, array, func(string, string) {})
+}
+
+// SkippedArrays describes Notes.Arrays.
+func SkippedArrays(names []string) string {
+	return "the arrays " + quoteNames(names) + " are skipped; if one has the samples, save it as a file of its own"
 }

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // role is the purpose of a numeric column.
@@ -103,10 +101,9 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 		case c.isIdle(i) && !has:
 		case has:
 			c.roles[i] = asTag
-		case isKey[i] && len(o.Values) == 0 && isInDoubt:
-			return stop(fault.Field("--tag", "is missing", "the columns that distinguish series, such as "+quote(name)+
-				", whose numbers differ at equal times; or --value with those that have values; "+
-				"or --id with one that identifies events"), c.valueChoices(c.valueCandidates(stats))...)
+		case isKey[i] && isInDoubt && (len(o.Values) == 0 || (o.keepsSeries && settled && !c.hasIDs)):
+			c.addUndecided(i)
+			c.hasUndecidedKey = true
 		case k.integers < k.filled && k.isRowID(name):
 			c.roles[i] = asIgnored
 		case k.integers < k.filled:
@@ -125,9 +122,7 @@ func (t *table) findRoles(c *columns, stats []columnStats, text func() (io.Reade
 				c.roles[i] = asIgnored
 			}
 		case identifierNames.MatchString(name):
-			return stop(fault.Field("--tag", "is missing",
-				quote(name)+" if its numbers distinguish series; or --value with the columns that have values"),
-				c.valueChoices(c.valueCandidates(stats))...)
+			c.addUndecided(i)
 		}
 	}
 	return nil

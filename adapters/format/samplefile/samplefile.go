@@ -2,16 +2,14 @@
 // protocol, Prometheus' text format, JSON, and Parquet exports.
 //
 // Open detects the format of a file from its content. A File can be read several times, each time from the start.
-// encoding.go and lines.go are common to all formats. A table is read in three steps: layout.go detects the separator
-// and header, columns.go assigns a role to each column, and times.go and numbers.go inspect whole columns before
-// parsing a cell, so that 02/03/2023 and 1,234 mean the same in every row. dst.go resolves ambiguous local times at
-// daylight saving transitions. A guess against which the file speaks is a Doubt.
+// DESIGN.md lists the guesses about a table. A guess against which the file speaks is a Doubt.
 package samplefile
 
 import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -39,6 +37,8 @@ type Options struct {
 	TagsOf func(metric string) (keys []string, stored bool)
 	// isHead reports whether only the head of a stream is available so far, whose last object may be truncated.
 	isHead func() bool
+	// keepsSeries makes it a Doubt if named values leave out a column that tells series apart. Advice must not do that.
+	keepsSeries bool
 }
 
 // infersColumns reports whether the user has named no columns.
@@ -117,6 +117,9 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 		var l layout
 		if l, err = recordsLayout(f.text, o); err == nil {
 			f.reader, err = tableOf(l, f.text, o)
+		}
+		if err != nil && len(l.arrays) > 0 {
+			err = fmt.Errorf("%w; %s", err, SkippedArrays(l.arrays))
 		}
 	case FormatInflux:
 		f.reader = newInfluxReader(o.Decoders)
@@ -246,6 +249,14 @@ func (f *File) Doubts() []Doubt {
 		return t.doubts
 	}
 	return nil
+}
+
+// Extensions returns the ways to import the columns that a table skips.
+func (f *File) Extensions() Extensions {
+	if t, is := f.reader.(*table); is {
+		return t.first.extensions
+	}
+	return Extensions{}
 }
 
 // Roles returns the use of a table's columns.

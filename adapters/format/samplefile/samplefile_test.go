@@ -289,7 +289,7 @@ func TestFiles(t *testing.T) {
 		`2025-11-27T10:30 m{disk="3.5\" disk, a|b"} 75.5|2025-11-27T10:30 m{disk="3.5\" disk"} 1`)
 	f("no end", "timestamp,value,host|2025-11-27,1,\"a|2025-11-28,2,b", "line 2 has an unclosed quote")
 	f("more cells", "timestamp,value|2025-11-27,1,,|2025-11-27,1,2",
-		"line 3 has 3 cells; expected 2, as the columns have names")
+		"line 3 has 3 cells; expected 2, as the columns have names on line 1")
 	f("two files", "timestamp,value|2025-11-27 10:30,75.5|timestamp,value|2025-11-28,1", one+"|2025-11-28T00:00 m 1")
 	f("no header", "2025-11-27 10:30,75.5|2025-11-28,1", "…expected a line with the names of the columns first")
 	f("Windows-1252", "timestamp,value,site|2025-11-27 10:30,1,K\xf6ln|2025-11-27 10:30,2,K\xe4ln",
@@ -624,7 +624,7 @@ func TestFiles(t *testing.T) {
 	f(
 		"m.json",
 		`{"time":"2025-11-27T10:30:00Z","temp":75.5}||{"time":"2025-11-28T10:30:00Z","temp":1}|{"time":"2025-11-28T10:31:00Z","temp":"high"}`,
-		`line 4: temp: is "high"; expected a number with a decimal point, or --tag if it is none`,
+		`line 4: temp: is "high"; expected a number with a decimal point`,
 	)
 	f("m.json", `{"time":"2025-11-27T10:30:00Z","temp":`+strings.Repeat("[", 1000)+"1"+strings.Repeat("]", 1000)+"}",
 		"…levels of nested objects and arrays")

@@ -25,22 +25,27 @@ type table struct {
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
 	doubts       []Doubt
 	// State of the current pass.
-	rows    *rowReader
-	series  map[string][]metric.Series // by the cells of the tags and the metric name
-	key     []byte
-	id      string   // of the current row
-	pending []Sample // of the current row
-	taken   int      // of pending
-	untimed int      // line of a row without a time that follows data rows, or 0
-	begun   bool
-	found   Notes
-	sums    []int // for each value column, its index in found.Sums
+	rows        *rowReader
+	series      map[string][]metric.Series // by the cells of the tags and the metric name
+	key         []byte
+	id          string   // of the current row
+	pending     []Sample // of the current row
+	taken       int      // of pending
+	untimed     int      // line of a row without a time that follows data rows, or 0
+	begun       bool
+	hasRows     bool // next has returned one
+	otherHeader row  // of the table that the current row is in, unless that is this one
+	found       Notes
+	sums        []int // for each value column, its index in found.Sums
 }
 
 // newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
 func newTable(head string, text func() (io.Reader, error), o Options) (*table, error) {
 	l, err := layoutOf(head, o)
 	if err != nil {
+		return nil, err
+	}
+	if err := l.checkSections(o); err != nil {
 		return nil, err
 	}
 	return tableOf(l, text, o)
@@ -130,7 +135,7 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 		for _, v := range t.values {
 			if cell := strings.TrimSpace(cells[v.at]); !hasNoValue(cell) && !v.isBool && !t.isText(cell, cells) {
 				if err := v.observe(cell, t.rows.first); err != nil {
-					return err
+					return t.badValue(v, err)
 				}
 			}
 		}
@@ -206,6 +211,8 @@ func (t *table) restart(text io.Reader) {
 		t.rows.records.isHead = t.options.isHead
 	}
 	t.series, t.pending, t.begun, t.untimed, t.found = map[string][]metric.Series{}, nil, false, 0, Notes{}
+	t.hasRows = false
+	t.otherHeader = row{}
 	t.setColumns(t.first)
 	t.times.restart()
 }
@@ -228,8 +235,18 @@ func (t *table) next() ([]string, error) {
 		if t.rows.first <= t.line || isEmptyRow(cells) {
 			continue
 		}
-		if t.comments.isComment(row{cells: cells, quoted: t.rows.quoted[0]}) {
+		r := row{cells: cells, quoted: t.rows.quoted[0]}
+		if t.followHeader(r) {
+			continue
+		}
+		if t.comments.isComment(r) {
 			if err := t.skipComment(cells); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if t.otherHeader.line > 0 {
+			if err := t.skipOtherRow(); err != nil {
 				return nil, err
 			}
 			continue
@@ -240,8 +257,8 @@ func (t *table) next() ([]string, error) {
 		}
 		if len(cells) > len(t.names) {
 			if !isEmptyRow(cells[len(t.names):]) {
-				return nil, invalid("line %d has %d cells; expected %d, as the columns have names",
-					t.rows.first, len(cells), len(t.names))
+				return nil, invalid("line %d has %d cells; expected %d, as the columns have names on line %d",
+					t.rows.first, len(cells), len(t.names), t.line)
 			}
 			cells = cells[:len(t.names)]
 		}
@@ -251,6 +268,7 @@ func (t *table) next() ([]string, error) {
 		for len(cells) < len(t.names) { // programs omit trailing empty cells
 			cells = append(cells, "")
 		}
+		t.hasRows = true
 		return cells, nil
 	}
 }
@@ -354,7 +372,8 @@ func (t *table) read(cells []string) error {
 		return err
 	}
 	if t.untimed > 0 {
-		return invalid("line %d has no time; expected one in %s", t.untimed, quote(t.times.name))
+		return invalid("line %d has no time; expected one in %s, or each table in a file of its own",
+			t.untimed, quote(t.times.name))
 	}
 	t.begun = true
 	series, err := t.seriesOf(cells)
@@ -386,7 +405,7 @@ func (t *table) read(cells []string) error {
 		}
 		value, err := v.read(cell, line)
 		if err != nil {
-			return err
+			return t.badValue(v, err)
 		}
 		if v.clock != "" {
 			if at, err = t.times.read(dayOf(text)+" "+v.clock, line); err != nil {
@@ -480,12 +499,8 @@ func stripFormula(cell string) string {
 }
 
 func (t *table) usedColumns() Roles {
-	c := &t.first
-	r := Roles{Times: c.namesOf(c.times), Tags: c.namesOf(c.tags)}
-	for _, v := range c.values {
-		r.Values = append(r.Values, c.names[v.at])
-		r.HasColumnTag = r.HasColumnTag || v.hasColumnTag()
-	}
+	r := t.first.used()
+	r.AreFixed = t.export || (t.annotated && t.options.infersColumns())
 	if t.idColumn >= 0 {
 		r.ID = t.layout.header[t.idColumn]
 	}
@@ -496,5 +511,8 @@ func (t *table) usedColumns() Roles {
 func (t *table) notes() Notes {
 	t.found.Zone = t.times.assumedZone()
 	t.found.Ignored = t.ignored
+	if t.rows != nil && t.rows.records != nil {
+		t.found.Arrays = t.rows.records.arrays
+	}
 	return t.found
 }

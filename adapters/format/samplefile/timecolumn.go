@@ -19,7 +19,7 @@ func (c *columns) timeCandidates(stats []columnStats) (at []int) {
 }
 
 // checkTimeColumn compares an inferred time column with the others. One that hardly varies is right for a snapshot of
-// many series, but not if it puts different rows at one time.
+// many series, or for one day's orders. It stops only events, whose time is part of their identity.
 func (c *columns) checkTimeColumn(stats []columnStats, o Options, rows [][]string) error {
 	if len(o.Times) > 0 {
 		return nil
@@ -41,25 +41,21 @@ func (c *columns) checkTimeColumn(stats []columnStats, o Options, rows [][]strin
 	name, other, others := c.names[c.times[0]], c.names[rival], len(stats[rival].distinct)
 	isNamed := slices.ContainsFunc(timeNames, func(known string) bool { return strings.EqualFold(known, name) })
 	keep := NewChoice("if "+quote(name)+" is the time", "time", c.namesOf(c.times)...)
+	keep.IsCurrent = true
 	change := NewChoice("if "+quote(other)+" is the time", "time", other)
 	hardlyVaries := (len(own) == 1 && others > 1) || 4*len(own) <= others
 	collides := c.hasIDs || !areUnique(rows, slices.Concat(c.times, c.tags))
 	switch {
 	case hardlyVaries && (collides || !isNamed):
-		d := doubt(
-			[]Choice{change, keep},
-			"the time column ",
-			quote(name),
-			" hardly varies, but ",
-			quote(other),
-			" does",
-		)
-		if collides && !isNamed {
+		d := doubt([]Choice{keep, change},
+			"the time column ", quote(name), " hardly varies, but ", quote(other), " does")
+		if c.hasIDs && !isNamed {
+			d.Choices = []Choice{change, keep}
 			return &DoubtError{d}
 		}
 		c.warnings = append(c.warnings, d)
 	case c.hasIDs && !isNamed:
-		c.warnings = append(c.warnings, doubt([]Choice{change, keep},
+		c.warnings = append(c.warnings, doubt([]Choice{keep, change},
 			"the times are those of ", quote(name), ", but ", quote(other), " has others"))
 	}
 	return nil

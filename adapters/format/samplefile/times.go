@@ -315,8 +315,9 @@ func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) 
 	}
 	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialMin &&
 		days < serialMax {
-		return 0, t.reject(text, line,
-			"a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel")
+		return 0, stop(t.reject(text, line,
+			"a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel"),
+			NewChoice("for the serial dates of a spreadsheet", "time-format", serialFormat))
 	}
 	_, expected, _ := strings.Cut(err.Error(), "; expected ")
 	if strings.Contains(expected, "now") {

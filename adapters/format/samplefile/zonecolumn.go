@@ -29,7 +29,7 @@ var placesByAbbreviation = map[string]string{
 }
 
 // checkZoneColumn stops if times are about to be taken as UTC although a column names another zone. With several zones,
-// or as a named tag, the column may describe customers instead, so it only warns.
+// or as a named tag, the column may describe customers instead, so it only warns. So it does for an unknown name.
 func (t *table) checkZoneColumn(rows [][]string) error {
 	at := slices.IndexFunc(t.names, zoneNames.MatchString)
 	if at < 0 || t.options.Zone != nil || t.export || namesZone(t.times.name) {
@@ -61,10 +61,12 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 	if len(zones) == 1 && suggestion != "" {
 		choices = append(choices, NewChoice("if they are local times", "time-zone", suggestion))
 	}
-	d := doubt(append(choices, NewChoice("if they are in UTC", "time-zone", "UTC")),
+	inUTC := NewChoice("if they are in UTC", "time-zone", "UTC")
+	inUTC.IsCurrent = true
+	d := doubt(append(choices, inUTC),
 		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example),
 		"; --time-zone sets one zone for a whole file")
-	if len(zones) > 1 || columnOf(t.options.Tags, t.names[at]) >= 0 {
+	if len(zones) > 1 || suggestion == "" || columnOf(t.options.Tags, t.names[at]) >= 0 {
 		t.doubts = append(t.doubts, d)
 		return nil
 	}

@@ -162,4 +162,11 @@ func TestNewTags(t *testing.T) {
 	f("a1/0/5", "a1/0/5 a1b1/0/5", "")
 	f("a1/0/5 a1b1/0/5", "a1b1/0/5", "")
 	f("a1b2/0/5", "a1b1/0/5", "")
+	f("a1/0/5 a1/0/6", "a1/0/5 a1b1/0/6", "new tag[b]") // The new column has empty cells.
+	f("a1/0/5 a1/2/6 a1/4/7 a1/6/8", "a1b1/0/5 a1b1/1/6 a1b1/3/7 a1b1/5/8 a1b1/7/9", "")
+
+	identity.DroppedTags = map[metric.Metric][]string{name: {"c"}}
+	f("a1c1/0/5 a1c2/0/5", "a1b1/0/5 a1b2/0/5", "new tag[b c]")
+	f("a1c1/0/5 a1c2/0/6 a1c3/0/7", "a1/0/5", "new tag[c]")
+	f("a1c1/0/5", "a2b1/0/5", "")
 }

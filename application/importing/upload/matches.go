@@ -46,8 +46,13 @@ func extend[K comparable](spans map[K]span, key K, at metric.Timestamp) {
 	if !known {
 		s = span{at, at}
 	}
-	spans[key] = span{min(s.from, at), max(s.to, at)}
+	spans[key] = s.with(at)
 }
+
+// noSpan has no time.
+var noSpan = span{metric.TimestampMax, metric.TimestampMin}
+
+func (s span) with(at metric.Timestamp) span { return span{min(s.from, at), max(s.to, at)} }
 
 func (s span) has(at metric.Timestamp) bool { return s.from <= at && at <= s.to }
 

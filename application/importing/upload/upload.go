@@ -111,13 +111,13 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	return u.move(ctx, events)
 }
 
-// checkSamples looks for stored samples that come back with new tags, or changed by a spreadsheet.
+// checkSamples looks for stored samples that come back with other tags, or changed by a spreadsheet.
 func (u *upload) checkSamples(ctx context.Context, p *part) error {
-	if !p.needsGuard && len(u.identity.NewTags) == 0 {
+	if !p.needsGuard && len(u.identity.NewTags)+len(u.identity.DroppedTags) == 0 {
 		return nil
 	}
 	changes := &guard{target: u.target, moves: u.identity.Moves}
-	tags := &tagGuard{target: u.target, newTags: u.identity.NewTags}
+	tags := &tagGuard{target: u.target, identity: u.identity}
 	if _, err := eachWinner(p.sorter, func(r row) error {
 		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r))
 	}); err != nil {

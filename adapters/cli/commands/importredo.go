@@ -1,0 +1,193 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// printAlternatives follows a summary with the commands that read the files in another way. Skipped columns wait until
+// no doubt is left, since their command would confirm the guess.
+func (f *fileRows) printAlternatives(ctx context.Context) error {
+	var keeping, changing []samplefile.Choice
+	seen := map[string]bool{}
+	for _, d := range f.doubts {
+		for _, c := range d.Choices {
+			switch {
+			case seen[c.Meaning]:
+			case c.IsCurrent:
+				keeping = append(keeping, c)
+			case c.Sets("time") || c.Sets("time-zone"): // The import has not shown that those times are valid.
+				changing = append(changing, f.settle(ctx, []samplefile.Choice{f.keepingRoles(c)})...)
+			default:
+				changing = append(changing, f.keepingRoles(c))
+			}
+			seen[c.Meaning] = true
+		}
+	}
+	if len(f.doubts) > 0 {
+		if advice := f.alternatives(ctx, keeping, changing); advice != "" {
+			f.notef("%s", advice)
+		}
+		return nil
+	}
+	if e := f.extensions; len(e.Metrics)+len(e.Tags) > 0 && f.isRepeatable() {
+		return f.outf("%s", f.alternatives(ctx, e.Metrics, e.Tags))
+	}
+	return nil
+}
+
+// isRepeatable reports whether the command can run again, with its columns named, and count each row once.
+func (f *fileRows) isRepeatable() bool {
+	return f.isRereadable() && !f.options.again && !f.rolesDiffer
+}
+
+// alternatives returns the commands for choices that keep the stored samples, and for those that change them.
+func (f *fileRows) alternatives(ctx context.Context, keeping, changing []samplefile.Choice) string {
+	var text strings.Builder
+	plan := deletionPlan{obstacle: "this input cannot be repeated by one command"}
+	if f.isRepeatable() {
+		text.WriteString(f.advice(keeping, f.args))
+		if len(changing) > 0 {
+			plan = f.planDeletion(ctx, f.inputRegion())
+		}
+	}
+	for _, c := range changing {
+		if len(c.Flags) == 0 || (f.options.dryRun && f.report.Present == 0) {
+			text.WriteString(f.advice([]samplefile.Choice{c}, f.args))
+		} else {
+			text.WriteString(f.afterDeletion(plan, c))
+		}
+	}
+	namesTags := slices.ContainsFunc(changing, func(c samplefile.Choice) bool { return c.Sets("tag") })
+	if f.roles.ID != "" && namesTags {
+		text.WriteString("\n--tag tells events with one ID apart, so omit a column that later exports change")
+	}
+	return strings.TrimPrefix(text.String(), "\n")
+}
+
+// keepingRoles names the columns that a choice leaves open, since a deletion changes what is inferred. The tags of
+// events stay inferred, because named ones tell events apart.
+func (f *fileRows) keepingRoles(c samplefile.Choice) samplefile.Choice {
+	if f.roles.AreFixed || f.rolesDiffer || f.roles.ID != "" {
+		return c
+	}
+	return f.roles.Choice(c.Meaning).With(c.Flags...)
+}
+
+// inputRegion says where the rows of the input are once they are stored.
+func (f *fileRows) inputRegion() *merge.Region {
+	r := f.report
+	repeated := r.found.RepeatedInFile.Count + r.found.RepeatedAcrossFiles.Count
+	return &merge.Region{Footprint: r.Footprint, From: r.First, To: r.Last, Samples: r.Samples - r.Expired - repeated}
+}
+
+// deletionPlan is the command that deletes the stored rows of an input and nothing else, or the reason for having none.
+type deletionPlan struct{ command, preview, obstacle string }
+
+// afterDeletion returns the advice for a choice whose rows are stored already. rm asks, and the import runs only if it
+// has succeeded.
+func (f *fileRows) afterDeletion(plan deletionPlan, c samplefile.Choice) string {
+	command := plan.command + " && " + f.commandWith(c.Flags, f.args)
+	if show.Plain(command) != command {
+		plan.obstacle = "a name has control characters"
+	}
+	if plan.obstacle == "" {
+		return "\n" + show.Plain(c.Meaning+", first delete "+plan.preview) + " (rm asks):\n  " + command
+	}
+	var flags strings.Builder
+	for _, flag := range c.Flags {
+		for _, value := range flag.Values {
+			flags.WriteString(" --" + flag.Name + "=" + quoteIfNeeded(value))
+		}
+	}
+	return "\n" + show.Plain(c.Meaning+", the stored rows must be deleted before an import"+flags.String()+
+		"; there is no safe command for that, because "+plan.obstacle)
+}
+
+// planDeletion selects samples by metric and time, and by as many tags as it takes to spare all others.
+func (f *fileRows) planDeletion(ctx context.Context, region *merge.Region) deletionPlan {
+	switch {
+	case f.options.dryRun:
+		return deletionPlan{obstacle: "this is a dry run"}
+	case !f.isRereadable():
+		return deletionPlan{obstacle: "a pipe cannot be read again"}
+	case f.report.closed.has(region.From):
+		return deletionPlan{obstacle: "their days are closed for the archive"}
+	}
+	keys := slices.DeleteFunc(region.Keys(), func(key string) bool {
+		return region.Values(key) == nil || strings.Contains(key, "=")
+	})
+	// Tags with one value are always named, so that the command also spares another host that is imported later.
+	slices.SortStableFunc(keys, func(a, b string) int { return len(region.Values(a)) - len(region.Values(b)) })
+	named := 0
+	for named < len(keys) && len(region.Values(keys[named])) == 1 {
+		named++
+	}
+	for ; ; named++ {
+		switch count, err := f.countIn(ctx, region, keys[:named]); {
+		case err != nil:
+			return deletionPlan{obstacle: "they cannot be counted: " + err.Error()}
+		case count == region.Samples:
+			return deletionPlan{command: f.deletionCommand(region, keys[:named]), preview: fmt.Sprintf(
+				"the %s of %s from %s to %s", plural(count, "sample"), show.Abbreviate(region.Metrics()), region.From, region.To)}
+		case named == len(keys):
+			return deletionPlan{obstacle: fmt.Sprintf("their tags and time range select %s, of which the input has %d; "+
+				"keep the others with export, or import all files of that range with one command", plural(count, "sample"), region.Samples)}
+		}
+	}
+}
+
+// countIn counts the stored samples with the metrics and times of a region, and with its values of some tags.
+func (f *fileRows) countIn(ctx context.Context, region *merge.Region, keys []string) (total int, err error) {
+	query := url.Values{"from": {region.From.String()}, "to": {region.To.String()}}
+	for _, key := range keys {
+		query["tag."+key] = region.Values(key)
+	}
+	for _, name := range region.Metrics() {
+		count, err := f.countSamples(ctx, name, query)
+		if err != nil && fault.KindOf(err) != fault.NotFound {
+			return 0, err
+		}
+		total += count
+	}
+	return total, nil
+}
+
+// isUnused reports whether the server is known to have no samples with the metrics and times of a region.
+func (f *fileRows) isUnused(ctx context.Context, region *merge.Region) bool {
+	count, err := f.countIn(ctx, region, nil)
+	return count == 0 && err == nil
+}
+
+func (f *fileRows) deletionCommand(region *merge.Region, keys []string) string {
+	words := []string{f.cmd.Root().Name(), "rm"}
+	addTag := func(key string, values []string) {
+		for _, value := range values {
+			words = append(words, "--tag", quoteIfNeeded(key+"="+value))
+		}
+	}
+	if names := region.Metrics(); len(names) == 1 && !strings.HasPrefix(names[0], "-") {
+		words = append(words, quoteIfNeeded(names[0]))
+	} else {
+		addTag(metric.NameKey, names)
+	}
+	for _, key := range keys {
+		addTag(key, region.Values(key))
+	}
+	words = append(words, "--from", region.From.String(), "--to", region.To.String())
+	for _, name := range []string{"server", "ca", "client-cert", "client-key"} {
+		if f.isSet(name) {
+			words = append(words, "--"+name, quoteIfNeeded(f.cmd.Flag(name).Value.String()))
+		}
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,141 @@
+package samplefile
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// choicesMax bounds the columns that a Doubt offers for one role.
+const choicesMax = 5
+
+var (
+	// extensions matches the end of a file's name, such as .csv.gz.
+	extensions = regexp.MustCompile(`(\.[A-Za-z]+)?(\.(gz|zst|bz2))?$`)
+	// yearNames matches names of columns with years.
+	yearNames = regexp.MustCompile(`(?i)year|^(yr|jahr|année|anno|año)$`)
+	// datePartNames matches names of columns that continue a year.
+	datePartNames = regexp.MustCompile(`(?i)^(month|mo|mon|monat|quarter|week|day|doy|period)$`)
+)
+
+func (c *columns) used() Roles {
+	return Roles{
+		Times: c.namesOf(c.times), Values: c.namesOf(c.valueIndexes()), Tags: c.namesOf(c.tags), All: c.names,
+		HasColumnTag: slices.ContainsFunc(c.values, valueColumn.hasColumnTag),
+	}
+}
+
+// valueChoices offers each of these columns as the only one with values.
+func (c *columns) valueChoices(at []int) (choices []Choice) {
+	for _, name := range c.namesOf(at[:min(len(at), choicesMax)]) {
+		choice := NewChoice("if "+quote(name)+" has the values", "value", name)
+		if c.hasTags {
+			choice = c.used().withValues(name).Choice(choice.Meaning)
+		}
+		choices = append(choices, choice)
+	}
+	return choices
+}
+
+// timeChoices offers the columns that may have times.
+func (c *columns) timeChoices(stats []columnStats) (choices []Choice) {
+	for i, k := range stats {
+		choice := NewChoice("if "+quote(c.names[i])+" is the time", "time", c.names[i])
+		isYear := yearNames.MatchString(c.names[i]) && k.isBetween(1000, 2200)
+		switch {
+		case c.names[i] == "":
+		case k.isTimed() && isDateOnly(k) && c.clockOf(stats, i) >= 0:
+			choices = append(choices, NewChoice(choice.Meaning, "time", c.names[i], c.names[c.clockOf(stats, i)]))
+		case 2*(k.timed+k.looseTimes) > k.filled, isYear && !c.hasSplitDates():
+			choices = append(choices, choice)
+		case k.isBetween(serialMin, serialMax) && (i == 0 || timeWords.MatchString(c.names[i])):
+			choice.Meaning = "if " + quote(c.names[i]) + " has the serial dates of a spreadsheet"
+			choices = append(choices, choice.With(Flag{Name: "time-format", Values: []string{serialFormat}}))
+		}
+	}
+	return choices[:min(len(choices), choicesMax)]
+}
+
+func (c *columns) hasSplitDates() bool {
+	return slices.ContainsFunc(c.names, yearNames.MatchString) && slices.ContainsFunc(c.names, datePartNames.MatchString)
+}
+
+// isBetween reports whether all cells of a column are numbers in a range.
+func (k columnStats) isBetween(least, most float64) bool {
+	for cell := range k.distinct {
+		if n, err := strconv.ParseFloat(strings.Replace(cell, ",", ".", 1), 64); err != nil || n < least || n > most {
+			return false
+		}
+	}
+	return k.filled > 0
+}
+
+func (c *columns) askForTime(stats []columnStats) error {
+	if c.hasSplitDates() {
+		return stop(invalid("the date is split over several of the columns %s; expected it in one, such as 2025-11-27",
+			quoteNames(c.names)), c.timeChoices(stats)...)
+	}
+	return stop(fault.Field("--time", "is missing", "the column with the time: one of "+quoteNames(c.names)),
+		c.timeChoices(stats)...)
+}
+
+// askForMetric offers the name of the file.
+func askForMetric(problem error, o Options) error {
+	name := extensions.ReplaceAllString(filepath.Base(o.Name), "")
+	if name == "-" || name == "." || name == "" {
+		return problem
+	}
+	return stop(problem, NewChoice("to name the metric after the file", "metric", name))
+}
+
+func (c *columns) addUndecided(at int) {
+	c.roles[at] = asTag
+	c.undecided = append(c.undecided, at)
+}
+
+// askForTags stops at the numeric columns that may be tags or values.
+func (c *columns) askForTags(stats []columnStats) error {
+	names, used := c.namesOf(c.undecided), c.used()
+	expected := quoteNames(names) + " if its numbers distinguish series; or --value with the columns that have values"
+	if c.hasUndecidedKey {
+		expected = "the columns that distinguish series, such as " + quoteNames(names) +
+			", whose numbers differ at equal times"
+	}
+	var choices []Choice
+	if len(c.values) > 0 {
+		choices = append(choices, used.Choice("if "+quoteNames(names)+" distinguishes series"))
+	}
+	wouldMerge := c.hasUndecidedKey && slices.ContainsFunc(c.undecided, func(i int) bool {
+		name := c.names[i]
+		return stats[i].isID(name) || c.identifies(i, stats[i]) || rowNumbers.MatchString(name) ||
+			identifierNames.MatchString(name) || locationNames.MatchString(name)
+	})
+	switch meaning := "if " + quoteNames(names) + " is a quantity, and identifies no series"; {
+	case wouldMerge:
+	case !c.hasTags:
+		choices = append(choices, NewChoice(meaning, "value", names...))
+	case c.wide:
+		choices = append(choices, used.withValues(slices.Concat(used.Values, names)...).Choice(meaning))
+	default:
+		used.Tags = except(used.Tags, names)
+		choices = append(choices, used.Choice(meaning))
+	}
+	return stop(fault.Field("--tag", "is missing", expected), choices...)
+}
+
+// badValue adds to the error for a cell the way to import the other columns.
+func (t *table) badValue(v valueColumn, err error) error {
+	used := t.usedColumns()
+	if len(used.Values) < 2 || used.AreFixed || v.clock != "" {
+		return err
+	}
+	others := used.withValues(except(used.Values, []string{v.name})...)
+	if ids.MatchString(v.name) || numberNames.MatchString(v.name) || identifierNames.MatchString(v.name) {
+		return stop(err, others.WithTags(v.name).Choice("if "+quote(v.name)+" is a tag"))
+	}
+	return stop(err, others.Choice("to skip the column "+quote(v.name)))
+}

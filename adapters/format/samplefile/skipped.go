@@ -1,0 +1,46 @@
+package samplefile
+
+import (
+	"slices"
+	"strconv"
+)
+
+// Extensions are the ways to import columns that a table skips.
+type Extensions struct {
+	Metrics []Choice // store further metrics
+	Tags    []Choice // store the same rows in other series
+}
+
+// findSkipped lists the filled columns that have no role.
+func (c *columns) findSkipped(stats []columnStats, o Options) {
+	var values, tags []string
+	for i, k := range stats {
+		name := c.names[i]
+		if k.filled == 0 || slices.Contains(c.times, i) || i == c.metric || c.isValue(i) || c.isTag(i) {
+			continue
+		}
+		if unnamed.MatchString(name) {
+			c.ignored = append(c.ignored, strconv.Itoa(i+1)+" (no name)")
+			continue
+		}
+		c.ignored = append(c.ignored, name)
+		isKey := k.isID(name) || numberNames.MatchString(name) || identifierNames.MatchString(name) ||
+			rowNumbers.MatchString(name)
+		switch {
+		case isKey && 2*len(k.distinct) <= k.filled:
+			tags = append(tags, name)
+		case !isKey && k.numeric == k.filled && !k.isTimed():
+			values = append(values, name)
+		}
+	}
+	if c.hasIDs { // Naming the tags would change which events are the same.
+		return
+	}
+	switch used := c.used(); {
+	case len(tags) > 0 && len(o.Tags) == 0:
+		c.extensions.Tags = []Choice{used.WithTags(tags...).Choice("to add the tags " + quoteNames(tags))}
+	case len(values) > 0 && o.Metric == "" && c.metric < 0:
+		all := used.withValues(slices.Concat(used.Values, values)...)
+		c.extensions.Metrics = []Choice{all.Choice("to add the metrics " + quoteNames(values))}
+	}
+}

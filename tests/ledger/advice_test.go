@@ -1,0 +1,168 @@
+package ledger
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+)
+
+// command is one that an import has printed.
+type command struct{ meaning, line string }
+
+var (
+	advice    = regexp.MustCompile(`(?m)^(.*):\n  (raftmetrics .*)$`)
+	shellWord = regexp.MustCompile(`'[^']*'|\S+`)
+)
+
+func printed(output string) (commands []command) {
+	for _, m := range advice.FindAllStringSubmatch(output, -1) {
+		commands = append(commands, command{meaning: m[1], line: m[2]})
+	}
+	return commands
+}
+
+// steps returns the arguments of each call of the program.
+func (c command) steps() (steps [][]string) {
+	for step := range strings.SplitSeq(c.line, " && ") {
+		words := shellWord.FindAllString(step, -1)[1:]
+		for i := range words {
+			words[i] = strings.Trim(words[i], "'")
+		}
+		steps = append(steps, words)
+	}
+	return steps
+}
+
+// follow runs a printed command, and confirms its deletion.
+func (s *shop) follow(c command) (code int, stderr string) {
+	s.t.Helper()
+	if strings.Contains(c.line, "--yes") || strings.Contains(c.line, "--again") {
+		s.t.Errorf("%s deletes unasked, or appends", c.line)
+	}
+	for _, args := range c.steps() {
+		if args[0] == "rm" {
+			args = append(args, "--yes")
+		}
+		if code, stderr = s.run(args...); code != cli.ExitOK {
+			break
+		}
+	}
+	return code, stderr
+}
+
+// imports imports a table, and returns the printed commands.
+func (s *shop) imports(content string, wantCode int, flags ...string) []command {
+	s.t.Helper()
+	code, stderr := s.run(append([]string{"import", s.save("table.csv", content)}, flags...)...)
+	if code != wantCode {
+		s.t.Fatalf("%q: exit code %d, want %d\n%s", flags, code, wantCode, stderr)
+	}
+	return printed(stderr + s.stdout.String())
+}
+
+// followAll runs each command twice, and expects a count and a sum of cents after each run.
+func (s *shop) followAll(commands []command, wantCommands int, metric string, want [2]int) {
+	s.t.Helper()
+	if len(commands) != wantCommands {
+		s.t.Fatalf("%s: printed %q, want %d commands", metric, commands, wantCommands)
+	}
+	for i := range 2 * len(commands) {
+		code, stderr := s.follow(commands[i/2])
+		var got [2]int
+		for _, total := range s.totals(metric) {
+			got = [2]int{got[0] + total[0], got[1] + total[1]}
+		}
+		if code != cli.ExitOK || got != want {
+			s.t.Fatalf("%s: exit code %d and %v, want %v\n%s", commands[i/2].line, code, got, want, stderr)
+		}
+	}
+}
+
+// TestOtherTagsConserveMoney imports a ledger without its IDs, then with other tag columns, and follows all advice.
+func TestOtherTagsConserveMoney(t *testing.T) {
+	s := newShop(t)
+	for i := range uint64(*ledgers / 3) {
+		seed := *firstSeed + i
+		l, name := newLedger(seed), fmt.Sprint("retagged_", seed)
+		l.others = nil
+		content := l.file(l.orders, 1)
+		flags := []string{"--metric", name, "--value", "amount", "--time", l.timeName}
+		if l.has["zone"] {
+			flags = append(flags, "--time-zone", "America/Los_Angeles")
+		}
+		s.imports(content, cli.ExitOK, slices.Concat(flags, []string{"--tag", "customer"})...)
+		other := pick(l.random, []string{"--tag", "id"}, []string{"--tag", "id", "--tag", "customer", "--replace"})
+		commands := s.imports(content, cli.ExitUsage, slices.Concat(flags, other)...)
+		if len(commands) != 2 {
+			t.Errorf("-seed %d: printed %q, want the stored tags and the further one", seed, commands)
+		}
+		for _, c := range commands {
+			if code, stderr := s.follow(c); code != cli.ExitOK || !maps.Equal(s.totals(name), l.totals()) {
+				t.Errorf("-seed %d: %s has changed the totals, or failed\n%s", seed, c.line, stderr)
+			}
+		}
+	}
+}
+
+// bill returns 20 rows worth 50, whose accounts are numbers but for one.
+func bill(metric string) string {
+	var text strings.Builder
+	text.WriteString("date,customer,SubAccountId," + metric + "\n10/12/2025,acme,main,2.50\n")
+	for i := range 19 {
+		fmt.Fprintf(&text, "10/%02d/2025,acme,%d,2.50\n", 1+i%12, 700+i/12)
+	}
+	return text.String()
+}
+
+func TestAdviceAfterAnImport(t *testing.T) {
+	s := newShop(t)
+	flags := func(metric string, more ...string) []string {
+		return append(more, "--value", metric, "--time-format", "mdy")
+	}
+	s.followAll(s.imports(bill("cost"), cli.ExitOK, flags("cost")...), 1, "cost", [2]int{20, 5000})
+
+	// A second shop has equal rows, and keeps them.
+	s.imports(bill("shops"), cli.ExitOK, flags("shops")...)
+	s.followAll(s.imports(bill("shops"), cli.ExitOK, flags("shops", "--tag", "shop=south")...),
+		1, "shops", [2]int{40, 10000})
+	// No tag selects only the first shop, so no command may delete.
+	s.followAll(s.imports(bill("shops"), cli.ExitUsage, flags("shops")...), 1, "shops", [2]int{40, 10000})
+	s.imports("date,customer,mixed\n2025-10-05,acme,7\n", cli.ExitOK)
+	if commands := s.imports(bill("mixed"), cli.ExitOK, flags("mixed")...); len(commands) > 0 {
+		t.Errorf("printed %q, which would delete the row of another file", commands)
+	}
+	if commands := s.imports(bill("twice"), cli.ExitOK, flags("twice", "--again")...); len(commands) > 0 {
+		t.Errorf("printed %q after appending", commands)
+	}
+
+	const orders = "Ordered,Shipped,net (€),tax\n2025-10-01,2025-10-03,1.5,0.5\n2025-10-01,2025-10-04,2.5,0.5\n"
+	s.followAll(s.imports(orders, cli.ExitOK), 2, "tax", [2]int{2, 100})
+	s.followAll(s.imports("time,a,b\n2025-10-01,1,2\n", cli.ExitOK, "--value", "a"), 1, "b", [2]int{1, 200})
+}
+
+func TestOneCommandSettlesAStop(t *testing.T) {
+	s := newShop(t)
+	stop := func(content string) []command {
+		t.Helper()
+		return s.imports(strings.ReplaceAll(content, "|", "\n"), cli.ExitUsage)
+	}
+	s.followAll(stop(bill("cost"))[1:], 1, "cost", [2]int{20, 5000})
+	s.followAll(stop("Country,Year,Value|Peru,1998,19000000|Peru,1999,20010203|Peru,2000,21999999"),
+		1, "table", [2]int{3, 6101020200})
+	s.followAll(stop("Meter,555,|Start,2025-10-13,|Start,Usage,Unit|2025-10-13 10:00,0.5,kWh"),
+		1, "Usage", [2]int{1, 50})
+	s.followAll(stop("# host;time;CPU;user|a;2025-10-13;-1;2.5|# host;time;forks;switches|a;2025-10-13;4.5;900.5"),
+		2, "user", [2]int{1, 250})
+
+	s.imports("time,index,name,load\n2025-10-01,0,A,4.5\n2025-10-02,0,A,5.5\n", cli.ExitOK)
+	gpus := stop("time,index,name,load|2025-10-03,0,A,9.5|2025-10-03,1,A,0|2025-10-04,0,A,9.5|2025-10-04,1,A,0")
+	s.followAll(gpus, 1, "load", [2]int{6, 2900})
+	if summary := s.stdout.String(); !strings.Contains(summary, "tags: index, name") {
+		t.Errorf("%s has merged series: %s", gpus[0].line, summary)
+	}
+}
