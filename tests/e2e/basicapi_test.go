@@ -73,7 +73,17 @@ func TestWideMetricFailsNoCatalog(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/sql?q=FROM+sprawl", "/samples?metric=sprawl&format=csv"} {
-		if r := do(t, c, http.StatusUnprocessableEntity, http.MethodGet, path, ""); !strings.Contains(r.Body, "sprawl") {
+		if r := do(
+			t,
+			c,
+			http.StatusUnprocessableEntity,
+			http.MethodGet,
+			path,
+			"",
+		); !strings.Contains(
+			r.Body,
+			"sprawl",
+		) {
 			t.Errorf("%s: %s, want the name of the metric", path, r.Body)
 		}
 	}

@@ -153,9 +153,7 @@ func (b *bookkeeper) settle(args []string, stopsLeft int) bool {
 	return !slices.ContainsFunc(next, func(args []string) bool { return !b.settle(args, stopsLeft-1) })
 }
 
-var (
-	unproven = regexp.MustCompile(`(?s)  stored: .*? at (\S+) is \S+ with the ID "(\d+)".* with rm --id`)
-)
+var unproven = regexp.MustCompile(`(?s)  stored: .*? at (\S+) is \S+ with the ID "(\d+)".* with rm --id`)
 
 // choose returns the commands of the first printed choice, unless the owner knows that another one is right.
 func (b *bookkeeper) choose(stop string) (commands [][]string) {

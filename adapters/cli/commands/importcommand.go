@@ -37,7 +37,8 @@ func (f *fileRows) commandWith(changes []samplefile.Flag, paths []string) string
 		var kept []string
 		if change.Name == "tag" {
 			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
-				return !strings.Contains(tag, "=") || slices.Contains(f.roles.All, tag) || slices.Contains(change.Values, tag)
+				return !strings.Contains(tag, "=") || slices.Contains(f.roles.All, tag) ||
+					slices.Contains(change.Values, tag)
 			})
 		}
 		values[change.Name] = append(kept, change.Values...)

@@ -138,10 +138,17 @@ func (f *fileRows) planDeletion(ctx context.Context, region *merge.Region) delet
 			return deletionPlan{obstacle: "they cannot be counted: " + err.Error()}
 		case count == region.Samples:
 			return deletionPlan{command: f.deletionCommand(region, keys[:named]), preview: fmt.Sprintf(
-				"the %s of %s from %s to %s", plural(count, "sample"), show.Abbreviate(region.Metrics()), region.From, region.To)}
+				"the %s of %s from %s to %s",
+				plural(count, "sample"),
+				show.Abbreviate(region.Metrics()),
+				region.From,
+				region.To,
+			)}
 		case named == len(keys):
-			return deletionPlan{obstacle: fmt.Sprintf("their tags and time range select %s, of which the input has %d; "+
-				"keep the others with export, or import all files of that range with one command", plural(count, "sample"), region.Samples)}
+			return deletionPlan{
+				obstacle: fmt.Sprintf("their tags and time range select %s, of which the input has %d; "+
+					"keep the others with export, or import all files of that range with one command", plural(count, "sample"), region.Samples),
+			}
 		}
 	}
 }

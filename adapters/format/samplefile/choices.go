@@ -61,7 +61,8 @@ func (c *columns) timeChoices(stats []columnStats) (choices []Choice) {
 }
 
 func (c *columns) hasSplitDates() bool {
-	return slices.ContainsFunc(c.names, yearNames.MatchString) && slices.ContainsFunc(c.names, datePartNames.MatchString)
+	return slices.ContainsFunc(c.names, yearNames.MatchString) &&
+		slices.ContainsFunc(c.names, datePartNames.MatchString)
 }
 
 // isBetween reports whether all cells of a column are numbers in a range.
@@ -75,12 +76,18 @@ func (k columnStats) isBetween(least, most float64) bool {
 }
 
 func (c *columns) askForTime(stats []columnStats) error {
-	if c.hasSplitDates() {
-		return stop(invalid("the date is split over several of the columns %s; expected it in one, such as 2025-11-27",
-			quoteNames(c.names)), c.timeChoices(stats)...)
+	choices := c.timeChoices(stats)
+	switch {
+	case len(choices) > 0:
+	case c.hasSplitDates():
+		return invalid("the date is split over several of the columns %s; expected it in one, such as 2025-11-27",
+			quoteNames(c.names))
+	case slices.ContainsFunc(c.names, isNumber): // Without times, the header is unknown, too.
+		return invalid("no column has times, as in %s; expected one with cells such as 2025-11-27 10:30:00, or its "+
+			"name in --time", quoteNames(c.names))
 	}
 	return stop(fault.Field("--time", "is missing", "the column with the time: one of "+quoteNames(c.names)),
-		c.timeChoices(stats)...)
+		choices...)
 }
 
 // askForMetric offers the name of the file.

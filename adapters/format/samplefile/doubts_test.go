@@ -60,7 +60,11 @@ func TestDoubts(t *testing.T) {
 	f(plain, "date,user,system|2025-11-27,17,10|2025-11-28,18,20", "date/user,system/")
 	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "date/month,v/ warn --tag  --value month")
 	f(plain, "date,direction|2025-11-27,045|2025-11-28,180", "date/direction/")
-	f(events, "order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3", "date/cents,items/ warn --tag  --value cents")
+	f(
+		events,
+		"order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3",
+		"date/cents,items/ warn --tag  --value cents",
+	)
 	f(plain, "date,total,items|2025-11-27,25.00 USD,1|2025-11-28,5.00 USD,3", "stop --value total")
 
 	// Roles that are decided.
@@ -89,8 +93,11 @@ func TestDoubts(t *testing.T) {
 	f(plain, "Ordered,Shipped,v|2025-11-01,2025-11-03,1.5|2025-11-01,2025-11-04,2.5", "Ordered/v/ warn --time Ordered")
 	f(plain, "Country,Year,v|Peru,1885,1.5|Peru,1886,2.5", "stop --time Year")
 	f(plain, "Day,v|45988.5,1|45989.5,2", "stop --time Day --time-format excel")
-	f(plain, "year,month,v|2025,1,5", `stop: the date is split over several of the columns "year", "month", "v"; `+
+	f(plain, "year,month,v|2025,1,5", `the date is split over several of the columns "year", "month", "v"; `+
 		"expected it in one, such as 2025-11-27")
+
+	f(plain, "# Period;v|2025-01-01/2025-02-01;1.5", `no column has times, as in "2025-01-01/2025-02-01", "1.5"; `+
+		"expected one with cells such as 2025-11-27 10:30:00, or its name in --time")
 
 	// Headers.
 	const usage = "Start Date,2025-11-01,,|From,Meter,Usage,Unit|2025-11-01 10:00,a,0.5,kWh|2025-11-01 11:00,a,1.5,kWh"
@@ -102,7 +109,11 @@ func TestDoubts(t *testing.T) {
 	f(plain, "Country,Year,Value|Peru,1998,19000000|Peru,1999,20010203|Peru,2000,21999999", "stop --time Year")
 	f(plain, "Station,Depth,Depth|Date,10,20|2025-11-01,1.5,2.5", "Date/10,20/")
 	f(plain, "# a|# b|# c|# time;v|2025-11-01;1.5", "time/v/")
-	f(plain, "time,s,v|2025-11-01,é\xe9,1", "line 2 is only partly UTF-8; expected one encoding, so save the file as UTF-8")
+	f(
+		plain,
+		"time,s,v|2025-11-01,é\xe9,1",
+		"line 2 is only partly UTF-8; expected one encoding, so save the file as UTF-8",
+	)
 
 	// Further tables.
 	f(plain, "# time;a;b|2025-11-01;1.5;2|# time;c|2025-11-01;3.5|2025-11-02;3.5", "stop --value a,b")
@@ -143,6 +154,13 @@ func TestDoubts(t *testing.T) {
 		want,
 	) {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestSecondHeaderIsNamed(t *testing.T) {
+	got, _ := read("time,a\n2025-11-01,1\ntime,b\n2025-11-01,2\n", options(t))
+	if want := "line 3 begins a table with other columns"; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

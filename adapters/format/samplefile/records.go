@@ -49,7 +49,14 @@ func recordsLayout(text func() (io.Reader, error), o Options) (l layout, err err
 	for {
 		cells, err := r.next(true)
 		if errors.Is(err, io.EOF) {
-			return layout{separator: ',', header: r.names, written: r.names, records: true, rows: l.rows, arrays: r.arrays}, nil
+			return layout{
+				separator: ',',
+				header:    r.names,
+				written:   r.names,
+				records:   true,
+				rows:      l.rows,
+				arrays:    r.arrays,
+			}, nil
 		}
 		if err != nil {
 			return l, err

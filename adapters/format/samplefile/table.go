@@ -25,18 +25,19 @@ type table struct {
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
 	doubts       []Doubt
 	// State of the current pass.
-	rows        *rowReader
-	series      map[string][]metric.Series // by the cells of the tags and the metric name
-	key         []byte
-	id          string   // of the current row
-	pending     []Sample // of the current row
-	taken       int      // of pending
-	untimed     int      // line of a row without a time that follows data rows, or 0
-	begun       bool
-	hasRows     bool // next has returned one
-	otherHeader row  // of the table that the current row is in, unless that is this one
-	found       Notes
-	sums        []int // for each value column, its index in found.Sums
+	rows            *rowReader
+	series          map[string][]metric.Series // by the cells of the tags and the metric name
+	key             []byte
+	id              string   // of the current row
+	pending         []Sample // of the current row
+	taken           int      // of pending
+	untimed         int      // line of a row without a time that follows data rows, or 0
+	begun           bool
+	hasRows         bool // next has returned one
+	isUntimedHeader bool // the line untimed has the name of the time column
+	otherHeader     row  // of the table that the current row is in, unless that is this one
+	found           Notes
+	sums            []int // for each value column, its index in found.Sums
 }
 
 // newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
@@ -353,6 +354,7 @@ func (t *table) read(cells []string) error {
 		t.found.Untimed.Add(1, "", line)
 		if t.untimed == 0 && t.begun {
 			t.untimed = line
+			t.isUntimedHeader = joinCells(cells, t.columns.times[:1]) == t.times.name
 		}
 		return nil
 	}
@@ -371,9 +373,11 @@ func (t *table) read(cells []string) error {
 	if err != nil {
 		return err
 	}
+	if t.untimed > 0 && t.isUntimedHeader {
+		return secondTableError(t.untimed, "each table in a file of its own")
+	}
 	if t.untimed > 0 {
-		return invalid("line %d has no time; expected one in %s, or each table in a file of its own",
-			t.untimed, quote(t.times.name))
+		return invalid("line %d has no time; expected one in %s", t.untimed, quote(t.times.name))
 	}
 	t.begun = true
 	series, err := t.seriesOf(cells)
