@@ -98,12 +98,17 @@ func (d *logDisk) crash(rng *rand.Rand) error {
 		}
 	}
 	d.unsynced = nil
-	d.visible = logImage{}
-	for id, g := range d.durable {
-		g.entries = append([]*raftpb.Entry(nil), g.entries...)
-		d.visible[id] = g
-	}
+	d.visible = d.durable.clone()
 	return nil
+}
+
+func (i logImage) clone() logImage {
+	c := logImage{}
+	for id, g := range i {
+		g.entries = append([]*raftpb.Entry(nil), g.entries...)
+		c[id] = g
+	}
+	return c
 }
 
 func (i logImage) apply(w *multiraft.LogWrite) error {

@@ -161,6 +161,8 @@ func (r *replica) post(events ...multiraft.Event) {
 	}
 }
 
+var errDiverged = errors.New("has committed entries that a majority lost")
+
 func (r *replica) step() {
 	events := r.inbox
 	r.inbox, r.stepping = nil, false
@@ -204,7 +206,7 @@ func (r *replica) step() {
 		r.retire()
 	}
 	if out.Diverged {
-		r.failf("node %d: replica %d of shard %d has committed entries that a majority lost", r.node.id, r.id, r.shard)
+		r.failf("node %d: replica %d of shard %d %w", r.node.id, r.id, r.shard, errDiverged)
 	}
 	if status := r.core.Status(); status.Leads != r.leads {
 		r.leads = status.Leads

@@ -230,8 +230,12 @@ func (w *world) until(limit time.Duration, done func() bool) bool {
 // caller must have seeded too.
 func Run(seed uint64, mutant Mutant) Result { return runOn(seed, mutant, nil) }
 
+func newWorld(seed uint64, mutant Mutant, newDisk func(n *node) disk) *world {
+	return &world{mutant: mutant, newDisk: newDisk, rng: rand.New(rand.NewPCG(seed, 0x5eed)), trace: fnv.New64a()}
+}
+
 func runOn(seed uint64, mutant Mutant, newDisk func(n *node) disk) (result Result) {
-	w := &world{mutant: mutant, newDisk: newDisk, rng: rand.New(rand.NewPCG(seed, 0x5eed)), trace: fnv.New64a()}
+	w := newWorld(seed, mutant, newDisk)
 	defer func() {
 		if p := recover(); p != nil {
 			w.failf("panic: %v\n%s", p, debug.Stack())

@@ -1,72 +1,96 @@
 package multiraft
 
-import "go.etcd.io/raft/v3/raftpb"
+import (
+	"cmp"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
 
 const (
-	// abstainTicks is how long a former leader stays out of elections after its start, and after the last sign that
-	// the others can elect a leader without it. It covers two of its pre-votes.
+	// abstainTicks is how long a former leader waits for a voter that does not respond. It covers two of its pre-votes.
 	abstainTicks = 4 * electionTicks
 	// abstainTicksMax caps the abstention. It covers three elections with a slow disk.
 	abstainTicksMax = 3 * backoffTicksMax
 )
 
-// abstention keeps a former leader out of elections. Its times are ticks since the replica's start.
+// abstention keeps a former leader from electing a candidate, itself included, while another voter may have a longer
+// log. No leader is left to reveal a lost tail of its own log, so its vote could let a lagging follower win against the
+// only one that has the entries. Its times are raft's ticks since the replica's start.
 type abstention struct {
-	now, until int
-	startTerm  uint64         // that was stored at the start
-	mayHaveLed bool           // in that term or a later one; only then does it abstain
-	responded  map[uint64]int // when each other replica last responded to a pre-vote
-	rejected   bool           // one rejected it, and so may have entries that this replica lost
+	now        int
+	startTerm  uint64              // that was stored at the start
+	mayHaveLed bool                // in that term or a later one; only then does it abstain
+	logEnds    map[uint64]LogPoint // of the other voters; zero for a log that has nothing to wait for
+	responded  map[uint64]int      // when each of them last showed that it receives messages
+	isReported bool
 }
 
-// planAbstention keeps a replica that may have led the last term out of the next election. No leader is left to
-// reveal a lost tail of its log, and with its vote a lagging follower could win against the only one that has the
-// entries. With fewer than three voters every election needs all of them anyway.
 func (r *Replica) planAbstention() {
 	r.abstention = abstention{
-		until: abstainTicks, startTerm: r.term, mayHaveLed: r.hardState.vote == r.id, responded: map[uint64]int{},
+		startTerm: r.term, mayHaveLed: r.hardState.vote == r.id,
+		logEnds: map[uint64]LogPoint{}, responded: map[uint64]int{},
 	}
 }
 
-// filterWhileAbstaining reports whether a message must be hidden from raft because it would let the replica vote or
-// win. That ends when there is a leader.
-func (r *Replica) filterWhileAbstaining(m *raftpb.Message) bool {
+// filterWhileAbstaining reports whether a message must be hidden from raft because it would help the wrong candidate.
+// That ends when there is a leader. With fewer than three voters every election needs all of them anyway.
+func (r *Replica) filterWhileAbstaining(m *raftpb.Message, out *Effects) bool {
 	a := &r.abstention
-	if r.leader == r.id {
-		a.until = 0
+	isFromLeader := m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgHeartbeat
+	if r.leader == r.id || (isFromLeader && m.GetTerm() >= r.term) {
+		a.now = abstainTicksMax
 	}
-	if a.now >= a.until {
+	if a.now >= abstainTicksMax {
 		return false
 	}
+	candidate, isElection := r.observeElection(m)
+	if !isElection || !a.mayHaveLed || len(r.confState.GetVoters()) <= 2 || !r.mayAnyVoterExceed(candidate) {
+		return false
+	}
+	if !a.isReported {
+		a.isReported = true
+		out.Abstains = true
+	}
+	return true
+}
+
+// observeElection records what a message shows of its sender. It returns the end of the candidate's log, or false if
+// the message is not part of an election.
+func (r *Replica) observeElection(m *raftpb.Message) (candidate LogPoint, isElection bool) {
+	a, from := &r.abstention, m.GetFrom()
 	switch m.GetType() {
-	case raftpb.MsgPreVoteResp:
-		r.extendAbstention(m)
-	case raftpb.MsgVote, raftpb.MsgPreVote:
+	case raftpb.MsgPreVote, raftpb.MsgVote:
 		// A reverted disk does not show the terms that the replica led after its snapshot.
 		a.mayHaveLed = a.mayHaveLed || m.GetLogTerm() > a.startTerm
-	case raftpb.MsgVoteResp:
-	case raftpb.MsgApp, raftpb.MsgHeartbeat:
-		if m.GetTerm() >= r.term {
-			a.until = 0
+		candidate = LogPoint{Index: m.GetIndex(), Term: m.GetLogTerm()}
+		a.logEnds[from] = candidate
+		if m.GetType() == raftpb.MsgVote { // It has won a pre-vote.
+			a.responded[from] = a.now
+		} else if r.contradictsCommitted(m) { // It cannot win; see receivePreVote.
+			a.logEnds[from] = LogPoint{}
 		}
-		return false
+		return candidate, true
+	case raftpb.MsgPreVoteResp, raftpb.MsgVoteResp:
+		a.responded[from] = a.now
+		if !m.GetReject() { // Its log is no longer than this replica's.
+			a.logEnds[from] = LogPoint{}
+		}
+		return r.view.pointAt(r.view.last), true
 	default:
-		return false
+		return LogPoint{}, false
 	}
-	return a.mayHaveLed && len(r.confState.GetVoters()) > 2
 }
 
-// extendAbstention gives the others more time while those that respond to pre-votes are a quorum. A replica with a slow
-// disk responds without delay, and one that is down or abstains too does not respond.
-func (r *Replica) extendAbstention(response *raftpb.Message) {
+// mayAnyVoterExceed reports whether a voter that may be running has a log that is unknown, or ends after candidate.
+func (r *Replica) mayAnyVoterExceed(candidate LogPoint) bool {
 	a := &r.abstention
-	a.responded[response.GetFrom()] = a.now
-	a.rejected = a.rejected || response.GetReject()
-	responds := func(id uint64) bool {
-		at, ever := a.responded[id]
-		return ever && a.now-at < abstainTicks
-	}
-	if a.rejected && r.othersFormQuorum(responds) {
-		a.until = min(a.now+abstainTicks, abstainTicksMax)
-	}
+	voters := slices.Concat(r.confState.GetVoters(), r.confState.GetVotersOutgoing())
+	return slices.ContainsFunc(voters, func(id uint64) bool {
+		if id == r.id || a.now-a.responded[id] >= abstainTicks {
+			return false
+		}
+		end, isKnown := a.logEnds[id]
+		return !isKnown || cmp.Or(cmp.Compare(end.Term, candidate.Term), cmp.Compare(end.Index, candidate.Index)) > 0
+	})
 }

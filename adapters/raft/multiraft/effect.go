@@ -38,6 +38,8 @@ type Effects struct {
 	// LogLost it is the replica's last effect, but the replica's data should be kept: no other replica has those
 	// entries.
 	Diverged bool
+	// Abstains is true in the step in which the replica first withholds its vote; see abstention.
+	Abstains bool
 	// MembershipChanged is true when the members of the Raft group changed.
 	MembershipChanged bool
 	// Batches has the sizes of the entries that were proposed, for metrics.

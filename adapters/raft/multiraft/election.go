@@ -39,6 +39,7 @@ func (r *Replica) tickRaft() {
 		e.backoffTicks--
 		return
 	}
+	r.abstention.now++ // Without ticks the replica sends no pre-votes, so the silence of others means nothing.
 	r.node.Tick()
 }
 

@@ -86,7 +86,7 @@ func (v *view) remember(points shard.History) shard.History {
 }
 
 // announceHistory adds the history up to an index to a pre-vote or to the offer of a snapshot, in a field that raft
-// does not use there.
+// only compares with its mark of a leadership transfer.
 func (r *Replica) announceHistory(m *raftpb.Message, index uint64) {
 	m.Context = AppendHistory(nil, r.view.historyUpTo(index))
 }

@@ -304,7 +304,6 @@ func (r *Replica) tick(count int, out *Effects) {
 	for range count {
 		r.tickRaft()
 	}
-	r.abstention.now += count
 	r.expireProposals(out)
 	r.tickReads(count, out)
 	r.retrySnapshots(count)
@@ -321,7 +320,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		return
 	}
 	r.lastContact[from] = r.now
-	if r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m) {
+	if r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m, out) {
 		return
 	}
 	if r.conflictsWithCommitted(m) {

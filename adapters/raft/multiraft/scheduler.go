@@ -146,6 +146,9 @@ func (g *group) step(out *Effects) error {
 	case out.Diverged:
 		g.close()
 		g.node.cfg.Diverged(g.id)
+	case out.Abstains:
+		g.node.cfg.Logger.Info().Stringer("raft_group", g.id).
+			Msg("this replica may have led before the restart, so it abstains until it knows which log is the longest")
 	}
 
 	clear(events)
