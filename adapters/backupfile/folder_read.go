@@ -31,9 +31,10 @@ func IsTar(ctx context.Context, store outbound.ObjectStore, name string) (bool, 
 
 // copyShard writes the data of one of the backup's shards to to. It returns Corrupt, with the name of the file, if one
 // is missing or fails its checksum.
-func (i *Incremental) copyShard(ctx context.Context, to io.Writer, s outbound.BackupShard) error {
+func (r incrementalReader) copyShard(ctx context.Context, to io.Writer, s outbound.BackupShard) error {
 	for _, f := range s.Sealed {
-		if err := i.objects.copyFile(ctx, to, sealedFileOf(f)); err != nil {
+		err := r.copyPart(to, f.Bytes, func(to io.Writer) error { return r.objects.copyFile(ctx, to, sealedFileOf(f)) })
+		if err != nil {
 			return err
 		}
 	}
@@ -45,23 +46,35 @@ func (i *Incremental) copyShard(ctx context.Context, to io.Writer, s outbound.Ba
 	var compressed bytes.Buffer
 	var piece []byte
 	hash := sha256.New()
-	for _, file := range i.pieces[s.Shard] {
-		compressed.Reset()
-		if err := i.objects.copyFile(ctx, &compressed, file); err != nil {
+	for number, file := range r.pieces[s.Shard] {
+		size := min(pieceBytes, max(0, s.Bytes-int64(number)*pieceBytes))
+		err := r.copyPart(io.MultiWriter(hash, to), size, func(to io.Writer) (err error) {
+			compressed.Reset()
+			if err := r.objects.copyFile(ctx, &compressed, file); err != nil {
+				return err
+			}
+			if piece, err = decoder.DecodeAll(compressed.Bytes(), piece[:0]); err != nil {
+				return corrupt("%s cannot be decompressed: %v", r.objects.url(file.name), err)
+			}
+			_, err = to.Write(piece)
 			return err
-		}
-		if piece, err = decoder.DecodeAll(compressed.Bytes(), piece[:0]); err != nil {
-			return corrupt("%s cannot be decompressed: %v", i.objects.url(file.name), err)
-		}
-		hash.Write(piece)
-		if _, err := to.Write(piece); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 	}
-	if [sha256.Size]byte(hash.Sum(nil)) != s.SHA256 {
+	if !r.isUnchecked && [sha256.Size]byte(hash.Sum(nil)) != s.SHA256 {
 		return corrupt("the data of shard %v fails its checksum", s.Shard)
 	}
 	return nil
+}
+
+// copyPart has write produce a sealed file or a piece of a head, which has size bytes if it is intact.
+func (r incrementalReader) copyPart(to io.Writer, size int64, write func(io.Writer) error) error {
+	if r.isUnchecked {
+		return copyPadded(to, size, write)
+	}
+	return write(to)
 }
 
 // Reader returns a reader that downloads the backup while ctx lasts.
@@ -71,7 +84,8 @@ func (i *Incremental) Reader(ctx context.Context) outbound.BackupReader {
 
 type incrementalReader struct {
 	*Incremental
-	ctx context.Context //nolint:containedctx // outbound.BackupReader has no context
+	ctx         context.Context //nolint:containedctx // outbound.BackupReader has no context
+	isUnchecked bool
 }
 
 // EachShard implements outbound.BackupReader.

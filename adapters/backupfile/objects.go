@@ -3,6 +3,7 @@ package backupfile
 import (
 	"context"
 	"io"
+	"regexp"
 	"slices"
 	"time"
 
@@ -51,4 +52,16 @@ func (o Objects) Add(ctx context.Context, at time.Time, write func(io.Writer) er
 // Remove implements outbound.BackupStore.
 func (o Objects) Remove(ctx context.Context, at time.Time) error {
 	return o.store.Delete(ctx, o.names.of(at))
+}
+
+var objectName = regexp.MustCompile(`(?:^|/)raftmetrics-([0-9a-f]{32})-[^/]+-(\d{8}T\d{6}Z)\.tar$`)
+
+// ParseObjectName returns the cluster and the time that the name of a scheduled backup in an object store records.
+func ParseObjectName(name string) (clusterID string, at time.Time, ok bool) {
+	parts := objectName.FindStringSubmatch(name)
+	if parts == nil {
+		return "", at, false
+	}
+	at, err := time.Parse(timeLayout, parts[2])
+	return parts[1], at, err == nil
 }

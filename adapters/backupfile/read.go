@@ -15,8 +15,9 @@ import (
 
 // Reader reads a complete backup. It is not safe for concurrent use.
 type Reader struct {
-	from   io.ReadSeeker
-	backup outbound.Backup
+	from        io.ReadSeeker
+	backup      outbound.Backup
+	isUnchecked bool
 }
 
 // Open reads and verifies the manifest at the end of a backup, without reading the shard data. It returns Corrupt for
@@ -75,7 +76,9 @@ func (r *Reader) EachShard(use func(outbound.BackupShard, io.Reader) error) erro
 	}
 	files := tar.NewReader(r.from)
 	for _, s := range r.backup.Shards {
-		data := &shardReader{files: files, shard: s.Shard, left: membersOf(s), hash: sha256.New()}
+		data := &shardReader{
+			files: files, shard: s.Shard, left: membersOf(s), hash: sha256.New(), isUnchecked: r.isUnchecked,
+		}
 		if err := data.next(); err != nil {
 			return err
 		}
@@ -106,6 +109,8 @@ type shardReader struct {
 	hash    hash.Hash // of what was read of current
 	left    []member
 	err     error // ends the stream
+
+	isUnchecked bool
 }
 
 // next moves to the next file of the shard.
@@ -133,7 +138,7 @@ func (c *shardReader) Read(b []byte) (n int, _ error) {
 		case errors.Is(c.err, io.ErrUnexpectedEOF):
 			c.err = corrupt("it ends in the data of shard %v", c.shard)
 		case !errors.Is(c.err, io.EOF):
-		case [sha256.Size]byte(c.hash.Sum(nil)) != c.current.sha256:
+		case !c.isUnchecked && [sha256.Size]byte(c.hash.Sum(nil)) != c.current.sha256:
 			c.err = corrupt("the data of shard %v fails its checksum", c.shard)
 		case len(c.left) > 0:
 			c.err = c.next()

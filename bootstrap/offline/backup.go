@@ -16,10 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -58,21 +56,8 @@ func backupCommand(p Program) *cobra.Command {
 		return verifyBackup(cmd, location{args[0], verifyFlags, p})
 	}
 
-	restore := &cobra.Command{
-		Use: "restore FILE", Short: "create the data directory of a new node from a backup",
-		Long: "Afterwards `raftmetrics` starts with that directory as a single node. It can grow into a cluster.\n" +
-			locationHelp + "standard input.\n" + manifestHelp,
-	}
-	flags := cli.AddOptions(restore,
-		p.Options(append(nodeOptions, "DATA_DIR", "SHARDS", "METRIC_SPREAD", "REPLICATION_FACTOR")...))
-	samplesOnly := restore.Flags().Bool("samples-only", false,
-		"omit rules, silences and dashboards, for a copy that must not record or alert")
-	restore.RunE = func(cmd *cobra.Command, args []string) error {
-		return restoreBackup(cmd, args[0], flags, p, *samplesOnly)
-	}
-
 	cmd := &cobra.Command{Use: "backup", Short: "create, list, verify and restore backups"}
-	cmd.AddCommand(create, listCommand(p), verify, restore)
+	cmd.AddCommand(create, listCommand(p), verify, restoreCommand(p))
 	return cmd
 }
 
@@ -199,6 +184,10 @@ func checkBackup(cmd *cobra.Command, source location) (b outbound.Backup, wrong 
 }
 
 func verifyBackup(cmd *cobra.Command, source location) error {
+	source, err := source.chooseBackup(cmd)
+	if err != nil {
+		return err
+	}
 	b, wrong, err := checkBackup(cmd, source)
 	if err != nil {
 		return err
@@ -212,107 +201,6 @@ func verifyBackup(cmd *cobra.Command, source location) error {
 	}
 	printWarning(cmd, b)
 	return describe(cmd.OutOrStdout(), source.String(), b)
-}
-
-func restoreBackup(
-	cmd *cobra.Command, path string, flags map[string]string, program Program, samplesOnly bool,
-) (err error) {
-	source := location{path, flags, program}
-	incremental, err := source.openIncremental(cmd.Context())
-	if err != nil {
-		return err
-	}
-	if incremental != nil {
-		return restoreFrom(cmd, source, incremental.Reader(cmd.Context()), samplesOnly)
-	}
-	file, err := source.openFile(cmd)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	from, err := backupfile.Open(file)
-	if err != nil {
-		return err
-	}
-	return restoreFrom(cmd, source, from, samplesOnly)
-}
-
-func restoreFrom(cmd *cobra.Command, source location, from outbound.BackupReader, samplesOnly bool) error {
-	b := from.Backup()
-	if samplesOnly {
-		b.Documents = nil
-	}
-	s, err := settingsFor(source.flags, source.program, b)
-	if err != nil {
-		return err
-	}
-	taken, err := metric.TimestampOf(b.TakenAt)
-	if err != nil {
-		return err
-	}
-	to, err := createNode(s, b.ClusterID, inherited{b.Retention, b.Documents}, taken)
-	if err != nil {
-		return err
-	}
-	_, size := totalsOf(b)
-	p := cli.NewProgress(cmd.ErrOrStderr(), size)
-	err = backup.Restore(cmd.Context(), progressReader{from, p}, to, to.state.Blueprint().Shards)
-	p.End()
-	if err != nil {
-		return errors.Join(err, to.discard())
-	}
-	printWarning(cmd, b)
-	if to.state.Blueprint().Shards != b.Placement {
-		cmd.PrintErrln("Warning: resharding discards the idempotency keys, " +
-			"so a write from before the backup counts twice if its client retries it.")
-	}
-	if err := describe(cmd.OutOrStdout(), source.String(), b); err != nil {
-		return err
-	}
-	return printStartCommand(cmd.OutOrStdout(), to)
-}
-
-// settingsFor returns the settings for a new node. Unset options are taken from the cluster that b describes.
-func settingsFor(flags map[string]string, program Program, b outbound.Backup) (Settings, error) {
-	s, err := program.Settings(flags)
-	if err != nil {
-		return s, err
-	}
-	if onDisk := "duckdb"; s.Storage != onDisk {
-		return s, fault.Field("STORAGE", "is "+s.Storage, onDisk)
-	}
-	if !s.IsSet("SHARDS") {
-		s.Shards = b.Placement.Count()
-		if !s.IsSet("METRIC_SPREAD") {
-			s.MetricSpread = b.Placement.Spread()
-		}
-	}
-	if s.Shards == b.Placement.Count() && min(s.MetricSpread, s.Shards) == b.Placement.Spread() {
-		s.ShardMap = b.Placement.Version() // so that the shards are taken over as they are
-	}
-	if !s.IsSet("REPLICATION_FACTOR") {
-		s.ReplicationFactor = b.ReplicationFactor
-	}
-	return s, nil
-}
-
-// printStartCommand prints how to start the new node.
-func printStartCommand(out io.Writer, node *nodeBuilder) error {
-	if a := node.state.Archive(); a.Enabled() {
-		_, err := fmt.Fprintf(out, "The new cluster only reads the archive at %q. "+
-			"If that store is lost, raftmetrics archive detach gives it up. "+
-			"Once the old cluster is gone for good, run: raftmetrics archive adopt\n", a.URL)
-		if err != nil {
-			return err
-		}
-	}
-	start := "raftmetrics --data-dir " + node.dir.Path()
-	if node.settings.IsSet("NODE_ID") {
-		start += " --node-id " + node.settings.NodeID
-	}
-	_, err := fmt.Fprintf(out, "%s is a node of a new cluster, %s. Start it: %s\n",
-		node.dir.Path(), node.state.Blueprint().ClusterID, start)
-	return err
 }
 
 // progressReader is a BackupReader that shows its progress.

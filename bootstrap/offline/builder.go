@@ -176,12 +176,15 @@ func (b *nodeBuilder) Finish(ctx context.Context) error {
 	return errors.Join(b.dir.Finish(), b.dir.Close())
 }
 
+func (b *nodeBuilder) openFiles(scratch string) (*offline.Files, error) {
+	return offline.Open(offline.Options{
+		Scratch: scratch, MemoryBytesMax: b.settings.MemoryBytesMax, Threads: b.settings.Threads,
+	})
+}
+
 // adoptShards gives the placed shards to the new cluster.
 func (b *nodeBuilder) adoptShards(ctx context.Context) error {
-	//nolint:contextcheck // it starts at once
-	files, err := offline.Open(offline.Options{
-		Scratch: b.scratch, MemoryBytesMax: b.settings.MemoryBytesMax, Threads: b.settings.Threads,
-	})
+	files, err := b.openFiles(b.scratch) //nolint:contextcheck // it starts at once
 	if err != nil {
 		return err
 	}
@@ -227,6 +230,7 @@ func (b *nodeBuilder) createLogs() error {
 		return err
 	}
 	membership.LogCreated = true
+	membership.Recovered = true
 	return b.dir.SaveMembership(membership)
 }
 

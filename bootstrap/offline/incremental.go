@@ -25,7 +25,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-const manifestHelp = "For an incremental backup, FILE is its manifest, as `backup list` shows it."
+const manifestHelp = "A directory or s3://bucket/prefix stands for the newest backup in it; " +
+	"`backup list` shows the names of the others."
 
 // openStore returns the store of a location that is a directory or a prefix.
 func (l location) openStore() (_ outbound.ObjectStore, err error) {

@@ -2,7 +2,9 @@ package offline
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +20,9 @@ import (
 
 func listCommand(p Program) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "list PLACE",
-		Short: "list the backups in a directory or in S3",
+		Use:     "list PLACE",
+		Aliases: []string{"ls"},
+		Short:   "list the backups in a directory or in S3",
 		Long: "PLACE is a directory or s3://bucket/prefix. The list has the incremental backups of all clusters there, " +
 			"and the tar files, oldest first. It needs no server, and reads only manifests; " +
 			"`backup verify` checks the data.",
@@ -29,13 +32,55 @@ func listCommand(p Program) *cobra.Command {
 	return cmd
 }
 
-// listedBackup is a row of the list.
+// listedBackup is a backup in a directory or under a prefix.
 type listedBackup struct {
-	name    string
-	at      time.Time
-	kind    string
-	samples any // nil if it is unknown
-	size    any
+	url        string
+	at         time.Time // of the file's last change, until the manifest is read
+	kind       string
+	cluster    string // "" if it is unknown
+	samples    any    // nil if it is unknown
+	size       any
+	unreadable error
+}
+
+const kindTar = "tar"
+
+func (l *listedBackup) setManifest(b outbound.Backup) {
+	samples, size := totalsOf(b)
+	l.at = b.TakenAt
+	l.cluster = b.ClusterID
+	l.samples = samples
+	l.size = show.Bytes(size)
+}
+
+func compareAge(a, b listedBackup) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.url, b.url)) }
+
+// findBackups returns the backups in a store. It reads the manifests of the incremental ones.
+func findBackups(ctx context.Context, store outbound.ObjectStore) (found []listedBackup, err error) {
+	err = store.List(ctx, "", func(o outbound.ObjectInfo) error {
+		b := listedBackup{url: store.URL() + "/" + o.Name, at: o.Modified}
+		if strings.HasSuffix(o.Name, ".tar") {
+			b.kind = kindTar
+			b.size = show.Bytes(o.Bytes)
+			found = append(found, b)
+		}
+		if !backupfile.IsManifestName(o.Name) {
+			return nil
+		}
+		switch stored, err := backupfile.OpenIncremental(ctx, store, o.Name); {
+		case err == nil:
+			b.kind = "incremental"
+			b.setManifest(stored.Backup())
+		case fault.KindOf(err) == fault.NotFound: // It was pruned meanwhile.
+			return nil
+		default:
+			b.kind = "unreadable"
+			b.unreadable = err
+		}
+		found = append(found, b)
+		return nil
+	})
+	return found, err
 }
 
 // listBackups fails after the list if a manifest is unreadable.
@@ -44,45 +89,26 @@ func listBackups(cmd *cobra.Command, place location) error {
 	if err != nil {
 		return err
 	}
-	var rows []listedBackup
-	var unreadable error
-	err = store.List(cmd.Context(), "", func(o outbound.ObjectInfo) error {
-		if strings.HasSuffix(o.Name, ".tar") {
-			rows = append(rows, listedBackup{name: o.Name, at: o.Modified, kind: "tar", size: show.Bytes(o.Bytes)})
-		}
-		if !backupfile.IsManifestName(o.Name) {
-			return nil
-		}
-		switch stored, err := backupfile.OpenIncremental(cmd.Context(), store, o.Name); {
-		case err == nil:
-			samples, size := totalsOf(stored.Backup())
-			rows = append(rows, listedBackup{
-				name:    o.Name,
-				at:      stored.Backup().TakenAt,
-				kind:    "incremental",
-				samples: samples,
-				size:    show.Bytes(size),
-			})
-		case fault.KindOf(err) != fault.NotFound: // or it was pruned meanwhile
-			rows = append(rows, listedBackup{name: o.Name, at: o.Modified, kind: "unreadable"})
-			unreadable = cmp.Or(unreadable, err)
-		}
-		return nil
-	})
+	found, err := findBackups(cmd.Context(), store)
 	if err != nil {
 		return err
 	}
-	if len(rows) == 0 {
+	if len(found) == 0 {
 		cmd.PrintErrln(store.URL(), "has no backups.")
 		return nil
 	}
-	slices.SortFunc(
-		rows,
-		func(a, b listedBackup) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.name, b.name)) },
-	)
-	table := show.Table{Columns: []string{"time", "kind", "samples", "size", "backup"}}
-	for _, row := range rows {
-		table.Add(row.at, row.kind, row.samples, row.size, store.URL()+"/"+row.name)
+	var unreadable error
+	for _, b := range found {
+		unreadable = cmp.Or(unreadable, b.unreadable)
 	}
-	return errors.Join(table.Text(cmd.OutOrStdout()), unreadable)
+	return errors.Join(printBackups(cmd.OutOrStdout(), found), unreadable)
+}
+
+// printBackups prints a table, oldest first.
+func printBackups(out io.Writer, backups []listedBackup) error {
+	table := show.Table{Columns: []string{"time", "kind", "samples", "size", "backup"}}
+	for _, b := range slices.SortedFunc(slices.Values(backups), compareAge) {
+		table.Add(b.at, b.kind, b.samples, b.size, b.url)
+	}
+	return table.Text(out)
 }

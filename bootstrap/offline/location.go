@@ -1,14 +1,11 @@
 package offline
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,8 +22,6 @@ import (
 const (
 	standardStream = "-"
 	locationHelp   = "FILE may be s3://bucket/name, with AWS_ENDPOINT_URL and the keys set as for the server, or - for "
-	// suggestionsMax bounds the backups that an error lists.
-	suggestionsMax = 10
 )
 
 // location is where a command reads or writes a backup: a path, an s3:// URL, or a standard stream.
@@ -99,36 +94,8 @@ func (l location) open(cmd *cobra.Command) (_ io.ReadCloser, bytes int64, _ erro
 	if err != nil {
 		return nil, 0, err
 	}
-	if name != "" {
-		content, err := store.Open(cmd.Context(), name)
-		if fault.KindOf(err) != fault.NotFound {
-			return content, -1, err
-		}
-	}
-	return nil, 0, l.errNoBackup(cmd.Context(), store, name)
-}
-
-// errNoBackup lists the newest backups that begin with prefix: whoever has lost a cluster may not know its id.
-func (l location) errNoBackup(ctx context.Context, store outbound.ObjectStore, prefix string) error {
-	var newest []outbound.ObjectInfo
-	err := store.List(ctx, prefix, func(o outbound.ObjectInfo) error {
-		if strings.HasSuffix(o.Name, ".tar") || backupfile.IsManifestName(o.Name) {
-			newest = append(newest, o)
-			slices.SortFunc(newest, func(a, b outbound.ObjectInfo) int {
-				return cmp.Or(b.Modified.Compare(a.Modified), strings.Compare(b.Name, a.Name))
-			})
-			newest = newest[:min(len(newest), suggestionsMax)]
-		}
-		return nil
-	})
-	lines := []string{l.name + " does not exist"}
-	if len(newest) > 0 {
-		lines[0] = l.name + " is not a backup; the newest ones there are:"
-	}
-	for _, o := range newest {
-		lines = append(lines, fmt.Sprintf("  %q", store.URL()+"/"+o.Name))
-	}
-	return errors.Join(fault.New(fault.NotFound, outbound.CodeObjectMissing, strings.Join(lines, "\n")), err)
+	content, err := store.Open(cmd.Context(), name)
+	return content, -1, err
 }
 
 func openPath(path string) (file *os.File, bytes int64, err error) {
@@ -136,10 +103,6 @@ func openPath(path string) (file *os.File, bytes int64, err error) {
 		return nil, 0, err
 	}
 	info, err := file.Stat()
-	if err == nil && info.IsDir() {
-		err = fault.Newf(fault.NotFound, outbound.CodeObjectMissing,
-			"%s is a directory; name one of the backups that `raftmetrics backup list` shows for it", path)
-	}
 	if err != nil {
 		return nil, 0, errors.Join(err, file.Close())
 	}

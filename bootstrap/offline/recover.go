@@ -15,6 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
+const archiveLostHelp = "with missing shards: keep the others' archived days, because the archive's store is lost too"
+
 type recoverOptions struct {
 	from                       []string
 	to                         string
@@ -41,8 +43,7 @@ func recoverCommand(p Program) *cobra.Command {
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
 	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false,
 		"continue if some shards have no whole replica in any directory; they keep their intact blocks, if any")
-	flags.BoolVar(&o.archiveLost, "archive-lost", false,
-		"with missing shards: keep the others' archived days, because the archive's store is lost too")
+	flags.BoolVar(&o.archiveLost, "archive-lost", false, archiveLostHelp)
 	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
 	return cmd
 }

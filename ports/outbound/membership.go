@@ -15,4 +15,6 @@ type Membership struct {
 	// LogCreated reports that the Raft log was created. When the log is missing afterwards, it was lost, and with it
 	// the votes of all replicas on the node.
 	LogCreated bool
+	// Recovered reports that a restore or a recovery has founded the cluster, as the successor of another one.
+	Recovered bool
 }

@@ -81,13 +81,8 @@ func (r *Recovery) Survey(ctx context.Context, p Progress) error {
 // Show prints what Survey has chosen and what may be missing, and returns the shards without a whole replica.
 func (r *Recovery) Show(out io.Writer) (missing []string, err error) {
 	missing, err = showPlan(out, &r.from, r.plan)
-	if s := r.from.state.Archive(); err == nil && len(missing) > 0 && s.Dropped < s.Written && !r.ArchiveLost {
-		_, err = fmt.Fprintf(out, "The days before %v leave the shards, because the archive has them whole. "+
-			"If %s is lost too, give --archive-lost.\n", s.Written, s.URL)
-	}
-	if former := r.from.state.Archive().Former; err == nil && len(missing) > 0 && len(former) > 0 {
-		_, err = fmt.Fprintf(out, "The days from %v on were reopened, and will lack the missing shards. The archive "+
-			"has their earlier versions, which raftmetrics archive adopt offers.\n", former[0].Day)
+	if err == nil && len(missing) > 0 {
+		_, err = io.WriteString(out, backup.DescribeArchiveAfterLoss(r.from.state.Archive(), r.ArchiveLost))
 	}
 	return missing, err
 }
@@ -113,12 +108,7 @@ func (r *Recovery) Fill(ctx context.Context, to Builder, p Progress) error {
 	state := r.from.state.Archive().Reconciled(b.boundary)
 	if state.Enabled() {
 		if slices.ContainsFunc(r.plan, recovered.isIncomplete) {
-			// Reopened days stay in the shards, which alone have what was written to them.
-			state = state.WithoutFormer().Detached()
-			state.RestoredStep = 0 // an uncommitted attempt may have the lost samples
-			if !r.ArchiveLost {
-				state.Dropped = state.Written // only the archive has these days whole
-			}
+			state = backup.ArchiveAfterLoss(state, r.ArchiveLost)
 		}
 		var err error
 		if state, err = catchUp(ctx, r.Stores, state, b.boundary); err != nil {

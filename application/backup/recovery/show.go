@@ -57,20 +57,7 @@ func showPlan(out io.Writer, from *salvage, plan []recovered) (missing []string,
 func listLosses(plan []recovered) string {
 	var lines strings.Builder
 	for _, r := range plan {
-		loss := r.choice.Loss()
-		for _, g := range loss.Gaps {
-			fmt.Fprintf(&lines, "Shard %v lacks %d samples between %v and %v, whose blocks are damaged.\n",
-				r.shard, g.Samples, g.From, g.To)
-		}
-		switch {
-		case loss.HeadLost:
-			fmt.Fprintf(&lines, "Shard %v has lost its head, and lacks its idempotency keys and everything that was "+
-				"not sealed: recent days, late samples, and days of series that were corrected or partly deleted. "+
-				"Deleted samples may have returned, so repeat recent deletions.\n", r.shard)
-		case loss.LogUnusable:
-			fmt.Fprintf(&lines, "Shard %v lacks its idempotency keys, and the writes and deletions since its last "+
-				"flush, which refer to damaged blocks.\n", r.shard)
-		}
+		lines.WriteString(backup.DescribeLoss(r.shard, r.choice.Loss()))
 	}
 	return lines.String()
 }
