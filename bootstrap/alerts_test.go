@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -64,6 +65,7 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsArchiveReadOnly":    {`raftmetrics_archive_read_only`: 1},
 	"RaftMetricsCertificateExpires": {`raftmetrics_tls_certificate_expiry_timestamp_seconds`: 86400},
 	"RaftMetricsFileProblem":        {`raftmetrics_option_file_problems{problem="refused"}`: 1},
+	"RaftMetricsBackupsStopped":     {`raftmetrics_backup_last_success_timestamp_seconds`: math.NaN()},
 	"RaftMetricsBackupOld":          {`raftmetrics_backup_last_success_timestamp_seconds`: -1e6},
 	"RaftMetricsRulesBehind":        {`raftmetrics_rules_missing_evaluations`: 10},
 	"RaftMetricsRulesStalled":       {`raftmetrics_rules_stalled_groups`: 1},
@@ -289,10 +291,13 @@ func ofTarget(series string) string {
 	return name + `{job="raftmetrics",instance="a"` + labels + "}"
 }
 
-// values moves from one value to another within the first of some hours.
+// values moves from one value to another within the first of some hours. With NaN, the series ends then.
 func values(from, to float64, hours int) string {
 	const steps = 60
 	number := func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
+	if math.IsNaN(to) {
+		return fmt.Sprintf("%sx%d stale", number(from), steps)
+	}
 	if from == to {
 		return fmt.Sprintf("%sx%d", number(from), hours*steps)
 	}

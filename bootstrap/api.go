@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/backup"
 	"github.com/raftmetrics/raftmetrics/application/cluster/admin"
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
+	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
 	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/importing"
@@ -63,7 +64,7 @@ func (m *member) buildRequests(placement shard.Map) {
 		DeletionGate: m.deletionGate,
 		Limits:       n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
 		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
-		Leader: m.replies,
+		Leader: m.replies, TimeGate: clustermember.TimeGate{Replies: m.replies, View: m.view},
 	})
 	m.shards = route.NewQuerier(routes, m.members, n.clock, n.clock)
 	everything := span.New(span.Config{
@@ -110,8 +111,8 @@ func (m *member) buildAdministration() {
 	m.admin = admin.New(admin.Config{
 		Self: self.ID(), View: m.view, Peers: m.members, Replicas: m.replication, Recruiter: m.recruiter,
 		Prober: m.peers, Locator: m.locator, RepairAfter: n.config.RepairAfter, Health: m.owners,
-		SecretOfNodes: n.config.HasStrongSecret(),
-		Timer:         n.clock, Entropy: system.Entropy{}, Observer: n.events,
+		SecretOfNodes: n.config.HasStrongSecret(), Membership: m.heartbeat,
+		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
 	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})

@@ -121,7 +121,7 @@ func newMember(ctx context.Context, n *Node, membership outbound.Membership, vie
 	})
 	m.rivals = join.NewRivals(join.RivalsConfig{
 		Hosts: n.config.Hosts(), View: view, Locator: m.locator, Contact: n.contact(),
-		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
+		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events, Recovered: membership.Recovered,
 	})
 	bridge := &raftBridge{node: n, view: view}
 	// All replicas may have moved to other nodes since.

@@ -226,6 +226,13 @@ groups:
         annotations:
           summary: "the newest backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
           runbook: docs/reference/alerts.md#raftmetricsbackupold
+      - alert: RaftMetricsBackupsStopped
+        expr: max by (job) (last_over_time(raftmetrics_backup_last_success_timestamp_seconds[7d])) unless on (job) raftmetrics_backup_last_success_timestamp_seconds
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "no running node makes scheduled backups any more; set BACKUP_DIR on one"
+          runbook: docs/reference/alerts.md#raftmetricsbackupsstopped
       - alert: RaftMetricsRulesBehind
         expr: raftmetrics_rules_missing_evaluations > 2
         for: 5m

@@ -30,6 +30,7 @@ type membershipRecord struct {
 	Listen     string          `json:"listen,omitempty"`
 	Founding   json.RawMessage `json:"founding"`
 	LogCreated bool            `json:"log_created"`
+	Recovered  bool            `json:"recovered,omitempty"`
 }
 
 type metaRecord struct {
@@ -82,7 +83,7 @@ func (d *Dir) Membership() (outbound.Membership, bool, error) {
 	}
 	return outbound.Membership{
 		ClusterID: r.ClusterID, Key: r.Key, Address: r.Address, Listen: r.Listen, Founding: r.Founding,
-		LogCreated: r.LogCreated,
+		LogCreated: r.LogCreated, Recovered: r.Recovered,
 	}, found, err
 }
 
@@ -90,7 +91,7 @@ func (d *Dir) Membership() (outbound.Membership, bool, error) {
 func (d *Dir) SaveMembership(m outbound.Membership) error {
 	return d.publish(membershipFile, membershipRecord{
 		Format: FormatVersion, ClusterID: m.ClusterID, Key: m.Key, Address: m.Address, Listen: m.Listen,
-		Founding: m.Founding, LogCreated: m.LogCreated,
+		Founding: m.Founding, LogCreated: m.LogCreated, Recovered: m.Recovered,
 	})
 }
 

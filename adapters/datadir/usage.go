@@ -2,7 +2,7 @@ package datadir
 
 import (
 	"io/fs"
-	"path/filepath"
+	"os"
 	"strings"
 	"syscall"
 )
@@ -22,7 +22,8 @@ var partOf = map[string]string{shardsFolder: partShards, LogFolder: partLog, tem
 // not count.
 func Usage(directory string) map[string]int64 {
 	sizes := map[string]int64{partShards: 0, partLog: 0, partTemp: 0, partOther: 0}
-	_ = filepath.WalkDir(directory, func(path string, d fs.DirEntry, err error) error {
+	// Unlike filepath.WalkDir, this follows a directory that is a symbolic link.
+	_ = fs.WalkDir(os.DirFS(directory), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return nil //nolint:nilerr // it has vanished
 		}
@@ -30,8 +31,7 @@ func Usage(directory string) map[string]int64 {
 		if err != nil {
 			return nil //nolint:nilerr // it has vanished
 		}
-		relative, _ := filepath.Rel(directory, path)
-		folder, _, _ := strings.Cut(relative, string(filepath.Separator))
+		folder, _, _ := strings.Cut(path, "/")
 		part, known := partOf[folder]
 		if !known {
 			part = partOther

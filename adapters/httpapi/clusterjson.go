@@ -30,6 +30,8 @@ type (
 
 		Sealed   sealedJSON        `json:"sealed,omitzero"`
 		Problems map[string]string `json:"problems,omitempty"`
+
+		MakesBackups bool `json:"makes_backups,omitempty"`
 	}
 	sealedJSON struct {
 		Files             int   `json:"files"`
@@ -134,7 +136,7 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 	for _, n := range o.Nodes {
 		node := nodeJSON{
 			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
-			Sealed: sealedJSONOf(n.Upkeep), Problems: n.Problems,
+			Sealed: sealedJSONOf(n.Upkeep), Problems: n.Problems, MakesBackups: n.MakesBackups,
 		}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)

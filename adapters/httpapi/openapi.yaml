@@ -2301,6 +2301,7 @@ components:
                 description: Free space on the disk of its DATA_DIR, from its last report; null before that, and with STORAGE=memory
               clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster time, which is the median of all clocks; omitted if unknown"}
               version: {type: string, description: "The program version, from its last report"}
+              makes_backups: {type: boolean, description: "True if it has reported a schedule of backups; otherwise omitted"}
               sealed:
                 type: object
                 description: Its sealed files and the work on them, from its last report; omitted if there are neither

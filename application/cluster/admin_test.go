@@ -368,7 +368,7 @@ func TestASingleNodeStaysOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	solo := admin.New(admin.Config{Self: node.ID(), View: meta.NewView(state)})
+	solo := admin.New(admin.Config{Self: node.ID(), View: meta.NewView(state), Membership: &member.Heartbeat{}})
 	_, err = solo.AddNode(t.Context(), worker1)
 	wantCode(t, err, "single_node")
 	_, err = solo.RemoveNode(t.Context(), node.ID())

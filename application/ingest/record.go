@@ -13,6 +13,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,12 @@ const (
 	eventIDFactor = 4
 )
 
+// TimeGate tells when a node's clock can be trusted.
+type TimeGate interface {
+	// AwaitTime returns once the clock shows the cluster time, or Unavailable when ctx ends.
+	AwaitTime(ctx context.Context) error
+}
+
 // Options configure a Recorder. All ports are required.
 type Options struct {
 	Shards    shard.Map
@@ -51,6 +58,7 @@ type Options struct {
 	// DeletionGate is nil for storage without files.
 	DeletionGate *DeletionGate
 	Clock        outbound.Clock
+	TimeGate     TimeGate // nil if Clock is right from the start
 	Timer        outbound.Timer
 	Entropy      outbound.Entropy
 	Features     outbound.Features
@@ -140,11 +148,18 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	return reply, err
 }
 
-// admit waits until there is memory for the samples. A quarter of the write's timeout is left for the rest: a write
-// that is admitted at the last moment would end partly stored, whereas a rejected one can be retried.
+// admit waits until there is a time for the samples without one, and memory for all. A quarter of the write's timeout
+// is left for the rest: a write that is admitted at the last moment would end partly stored, whereas a rejected one can
+// be retried.
 func (r *Recorder) admit(ctx context.Context, req inbound.RecordRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout-r.options.Timeout/4)
 	defer cancel()
+	lacksTime := func(o metric.Observation) bool { return !o.Timed() }
+	if r.options.TimeGate != nil && slices.ContainsFunc(req.Observations, lacksTime) {
+		if err := r.options.TimeGate.AwaitTime(ctx); err != nil {
+			return err
+		}
+	}
 	var err error
 	bytes := sampleBytes * len(req.Observations)
 	for _, identity := range req.Identities {

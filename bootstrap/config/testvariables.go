@@ -7,9 +7,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Variables by which tests make a node seal and scrub all the time. tests/README.md describes them.
+// Variables by which tests make a node seal, scrub and back up all the time. tests/README.md describes them.
 const (
 	sealBytesVariable   = "RAFTMETRICS_TEST_SEAL_BYTES"
+	backupEveryVariable = "RAFTMETRICS_TEST_BACKUP_EVERY"
 	scrubPeriodVariable = "RAFTMETRICS_TEST_SCRUB_PERIOD"
 )
 
@@ -24,6 +25,12 @@ func readTestVariables(c *Config, getenv func(string) string) (err error) {
 		c.SealedScrub, err = time.ParseDuration(text)
 		if err != nil || c.SealedScrub < 0 {
 			return fault.Field(scrubPeriodVariable, "is "+strconv.Quote(text), "a duration, such as 10s")
+		}
+	}
+	if text := getenv(backupEveryVariable); text != "" {
+		c.BackupEvery, err = time.ParseDuration(text)
+		if err != nil || c.BackupEvery < time.Second {
+			return fault.Field(backupEveryVariable, "is "+strconv.Quote(text), "a duration of at least 1s")
 		}
 	}
 	return nil

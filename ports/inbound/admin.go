@@ -32,6 +32,8 @@ type NodeOverview struct {
 	// ClockOffset is how far the node's clock is ahead of the cluster time, the median of all; nil if unknown.
 	ClockOffset *time.Duration
 	Version     string // of the node's program, as last reported; "" if unknown
+	// MakesBackups says that the node has reported a schedule of backups.
+	MakesBackups bool
 	// Problems has the messages of the problems that degrade the node, by code; none if unknown.
 	Problems map[string]string
 }

@@ -30,6 +30,8 @@ type NodeReport struct {
 	DiskFree *int64
 	// Upkeep is the state of the work on the node's sealed files, for display.
 	Upkeep cluster.Upkeep
+	// MakesBackups says that the node has a schedule of backups.
+	MakesBackups bool
 	// Version is the program's version, for display, and FormatLevel the highest level of formats that it reads.
 	Version     string
 	FormatLevel cluster.FormatLevel
@@ -131,6 +133,8 @@ type HeardReport struct {
 	FormatLevel cluster.FormatLevel
 	Setup       string         // as reported
 	Upkeep      cluster.Upkeep // as reported
+	// MakesBackups is false if it is unknown.
+	MakesBackups bool
 }
 
 // HeardClocks is what the meta group's leader knows of the time.

@@ -44,8 +44,8 @@ func All(connect Connector, parseRules RuleParser, newUploader UploaderFactory, 
 		c.demo(), c.prove(),
 	}
 	cluster := []*cobra.Command{
-		c.status(), c.showAlerts(), c.monitor(), c.targets(), c.rules(), c.node(), c.retention(), c.queries(),
-		c.archive(), c.verify(), c.flush(), c.rebalance(), c.compareCommand(),
+		c.status(), withList(c.showAlerts), c.monitor(), withList(c.targets), c.rules(), c.node(), c.retention(),
+		withList(c.queries), c.archive(), c.verify(), c.flush(), c.rebalance(), c.upgrade(), c.compareCommand(),
 	}
 	for _, cmd := range data {
 		cmd.GroupID = Data
@@ -54,6 +54,17 @@ func All(connect Connector, parseRules RuleParser, newUploader UploaderFactory, 
 		cmd.GroupID = Cluster
 	}
 	return append(data, cluster...)
+}
+
+// withList builds a command that prints a list, and lets it accept ls and list, as the other lists do.
+func withList(build func() *cobra.Command) *cobra.Command {
+	cmd, list := build(), build()
+	list.RemoveCommand(list.Commands()...)
+	list.Use = "ls"
+	list.Aliases = []string{"list"}
+	list.Hidden = true
+	cmd.AddCommand(list)
+	return cmd
 }
 
 // factory builds the commands and holds their dependencies.

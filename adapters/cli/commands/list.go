@@ -174,7 +174,7 @@ type listOptions struct {
 func (c *factory) list() *cobra.Command {
 	var o listOptions
 	cmd := &cobra.Command{
-		Use: "ls [metrics|tags|series]", Short: "list metrics, tags or series",
+		Use: "ls [metrics|tags|series]", Aliases: []string{"list"}, Short: "list metrics, tags or series",
 		ValidArgsFunction: cli.CompleteValues("metrics", "tags", "series"),
 	}
 	cmd.Flags().StringVar(&o.metric, "metric", "", "only the tags or series of the metric with this `name`")

@@ -60,7 +60,8 @@ func (c *factory) rules() *cobra.Command {
 	c.addYesFlag(set)
 
 	get := c.tableCommand(&cobra.Command{
-		Use: "show [NAME]", Short: "list the rule files of the cluster, or print one", ValidArgsFunction: names,
+		Use: "show [NAME]", Aliases: []string{"ls", "list"},
+		Short: "list the rule files of the cluster, or print one", ValidArgsFunction: names,
 	}, runShowRules)
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NAME", Short: "remove a rule file from the cluster; its recorded samples are kept",

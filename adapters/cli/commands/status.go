@@ -48,6 +48,8 @@ type (
 
 			Sealed   sealedResponse    `json:"sealed"`
 			Problems map[string]string `json:"problems"`
+
+			MakesBackups bool `json:"makes_backups"`
 		} `json:"nodes"`
 		Shards []struct {
 			Leader   string `json:"leader"`
@@ -111,18 +113,14 @@ func runStatus(ctx context.Context, s *session) error {
 	if err := json.Unmarshal(health, &h); err != nil {
 		return fmt.Errorf("read the server's response: %w", err)
 	}
-	cluster, err := fetchJSON[json.RawMessage](ctx, s, client.Request{Path: "/cluster"})
+	cluster, c, err := s.fetchReportedCluster(ctx, h)
 	if err != nil && h.Status == "starting" {
 		return fault.New(fault.Unavailable, "starting", show.Escape(h.Message))
 	}
 	if err != nil {
 		return err
 	}
-	var c clusterResponse
-	if err := json.Unmarshal(cluster, &c); err != nil {
-		return fmt.Errorf("read the server's response: %w", err)
-	}
-	if h.Status == "healthy" && len(peerProblems(h, c)) > 0 {
+	if h.Status == "healthy" && (len(peerProblems(h, c)) > 0 || len(c.unheardPeers(h.NodeID)) > 0) {
 		h.Status = "degraded"
 	}
 	switch form {
@@ -134,7 +132,11 @@ func runStatus(ctx context.Context, s *session) error {
 		err = s.showStatus(h, c)
 	}
 	if err == nil && h.Status != "healthy" {
-		err = fault.New(fault.Unavailable, "not_healthy", "the cluster is "+h.Status)
+		message := "the cluster is " + h.Status
+		if unheard := c.unheardPeers(h.NodeID); len(unheard) > 0 && len(h.Problems) == 0 {
+			message += ": it has no recent report of " + strings.Join(unheard, ", ")
+		}
+		err = fault.New(fault.Unavailable, "not_healthy", message)
 	}
 	return err
 }

@@ -2768,6 +2768,7 @@ type ReportRequest struct {
 	Confirmed     int64                  `protobuf:"zigzag64,22,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // the retention time that an operator confirmed; 0: none
 	Setup         string                 `protobuf:"bytes,23,opt,name=setup,proto3" json:"setup,omitempty"`            // digest of the files of PROMETHEUS_CONFIG; empty: there are none
 	Upkeep        *Upkeep                `protobuf:"bytes,24,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
+	MakesBackups  bool                   `protobuf:"varint,25,opt,name=makes_backups,json=makesBackups,proto3" json:"makes_backups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2926,6 +2927,13 @@ func (x *ReportRequest) GetUpkeep() *Upkeep {
 		return x.Upkeep
 	}
 	return nil
+}
+
+func (x *ReportRequest) GetMakesBackups() bool {
+	if x != nil {
+		return x.MakesBackups
+	}
+	return false
 }
 
 // Upkeep is the state of the background work on a node's sealed files.
@@ -3458,6 +3466,7 @@ type HeardReport struct {
 	ClockOffsetNanos *int64                 `protobuf:"varint,8,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"` // the node's clock relative to the cluster time; missing: unknown
 	Setup            string                 `protobuf:"bytes,9,opt,name=setup,proto3" json:"setup,omitempty"`
 	Upkeep           *Upkeep                `protobuf:"bytes,10,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
+	MakesBackups     bool                   `protobuf:"varint,11,opt,name=makes_backups,json=makesBackups,proto3" json:"makes_backups,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3560,6 +3569,13 @@ func (x *HeardReport) GetUpkeep() *Upkeep {
 		return x.Upkeep
 	}
 	return nil
+}
+
+func (x *HeardReport) GetMakesBackups() bool {
+	if x != nil {
+		return x.MakesBackups
+	}
+	return false
 }
 
 type ShardsRequest struct {
@@ -6528,7 +6544,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12%\n" +
 	"\x0eleader_replica\x18\a \x01(\x04R\rleaderReplica\x12\x18\n" +
-	"\alearner\x18\b \x01(\bR\alearner\"\xc4\x05\n" +
+	"\alearner\x18\b \x01(\bR\alearner\"\xe9\x05\n" +
 	"\rReportRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x18\n" +
@@ -6548,7 +6564,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0esamples_differ\x18\x15 \x01(\x04R\rsamplesDiffer\x12\x1c\n" +
 	"\tconfirmed\x18\x16 \x01(\x12R\tconfirmed\x12\x14\n" +
 	"\x05setup\x18\x17 \x01(\tR\x05setup\x125\n" +
-	"\x06upkeep\x18\x18 \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeepB\f\n" +
+	"\x06upkeep\x18\x18 \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeep\x12#\n" +
+	"\rmakes_backups\x18\x19 \x01(\bR\fmakesBackupsB\f\n" +
 	"\n" +
 	"_disk_free\"\xd3\x01\n" +
 	"\x06Upkeep\x12!\n" +
@@ -6585,7 +6602,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aoutcome\x18\x01 \x01(\fR\aoutcome\"\x10\n" +
 	"\x0eReportsRequest\"O\n" +
 	"\x0fReportsResponse\x12<\n" +
-	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\x9a\x03\n" +
+	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\xbf\x03\n" +
 	"\vHeardReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1b\n" +
 	"\tage_nanos\x18\x02 \x01(\x03R\bageNanos\x12\x1a\n" +
@@ -6597,7 +6614,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x12clock_offset_nanos\x18\b \x01(\x03H\x01R\x10clockOffsetNanos\x88\x01\x01\x12\x14\n" +
 	"\x05setup\x18\t \x01(\tR\x05setup\x125\n" +
 	"\x06upkeep\x18\n" +
-	" \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeepB\f\n" +
+	" \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeep\x12#\n" +
+	"\rmakes_backups\x18\v \x01(\bR\fmakesBackupsB\f\n" +
 	"\n" +
 	"_disk_freeB\x15\n" +
 	"\x13_clock_offset_nanos\"\x0f\n" +

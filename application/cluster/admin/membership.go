@@ -195,6 +195,9 @@ func (s *Service) silentFor(ctx context.Context) (func(cluster.NodeID, time.Dura
 // one.
 func (s *Service) RemoveNode(ctx context.Context, id cluster.NodeID) (inbound.Removal, error) {
 	removal, err := s.drain(ctx, id)
+	if id == s.Self && s.Membership.IsRemoved() { // The others reject its proposals.
+		return inbound.Removal{Gone: true}, nil
+	}
 	if err != nil || !removal.Gone || id == s.Self { // who is removed receives no changes any more
 		return removal, err
 	}

@@ -42,6 +42,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
 			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
 			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.Health.Problems(n.ID()), Upkeep: r.Upkeep,
+			MakesBackups: r.MakesBackups,
 		})
 	}
 	own := heard[s.Self]

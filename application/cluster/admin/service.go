@@ -52,6 +52,13 @@ type Config struct {
 	SecretOfNodes bool
 	Observer      outbound.Observer
 	Health        NodeHealth
+	Membership    Membership
+}
+
+// Membership knows whether this node is still a member. Its view does not, since a removed node receives no changes.
+type Membership interface {
+	// IsRemoved reports, without blocking, whether the cluster has removed this node.
+	IsRemoved() bool
 }
 
 // NodeHealth knows the health of all nodes.

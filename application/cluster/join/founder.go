@@ -95,7 +95,8 @@ func (f *Founder) Round(ctx context.Context) (*cluster.State, error) {
 		case a.who.Node == f.self.ID() && a.who.Incarnation == f.self.Incarnation():
 			continue // a list of control nodes may name this one too
 		case a.who.ClusterID != "":
-			return nil, fmt.Errorf("waits to be adopted by cluster %s, to which %s at %s belongs",
+			return nil, fmt.Errorf("waits to be adopted by cluster %s, to which %s at %s belongs; "+
+				"if this node has a new address, run raftmetrics node add HOST:PORT there",
 				a.who.ClusterID, a.who.Node, a.address)
 		}
 		node, err := a.who.At(a.address)

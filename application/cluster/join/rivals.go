@@ -34,6 +34,8 @@ type RivalsConfig struct {
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 	Observer outbound.TaskObserver
+	// Recovered is that of outbound.Membership.
+	Recovered bool
 }
 
 // Rivals finds two clusters where one was meant: a node of another cluster has the name and the address of a member.
@@ -105,11 +107,11 @@ func (r *Rivals) Hear(rejection Rejection) bool {
 func (r *Rivals) Find() string { return cmp.Or(r.recent(r.heard.Load()), r.recent(r.found.Load())) }
 
 // Err returns why this node serves no samples, or nil. That is so if it is missed by a cluster, and is alone in its own
-// without hosts, from which it could have learned of the first. A larger cluster keeps serving, since the other one may
-// be the remains of its predecessor.
+// without hosts, from which it could have learned of the first. A larger or a recovered cluster keeps serving, since
+// the other one may be the remains of its predecessor.
 func (r *Rivals) Err() error {
 	message := r.recent(r.heard.Load())
-	if message == "" || len(r.c.Hosts) > 0 || len(r.c.View.State().Nodes()) > 1 {
+	if message == "" || r.c.Recovered || len(r.c.Hosts) > 0 || len(r.c.View.State().Nodes()) > 1 {
 		return nil
 	}
 	return fault.New(fault.Unavailable, "second_cluster", message)

@@ -29,6 +29,7 @@ func (b *Balancer) Reports(context.Context) ([]outbound.HeardReport, error) {
 		report := outbound.HeardReport{
 			Node: n.ID(), Age: now - b.mu.heard[n.ID()], Shards: latest.Shards, DiskFree: latest.DiskFree,
 			Version: latest.Version, FormatLevel: latest.FormatLevel, Setup: latest.Setup, Upkeep: latest.Upkeep,
+			MakesBackups: latest.MakesBackups,
 		}
 		if agreed && latest.Clock != 0 && report.Age <= SilentAfter {
 			report.ClockOffset = new(latest.Clock.Time().Add(report.Age).Sub(clocks.Now.Time()))

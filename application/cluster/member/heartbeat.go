@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
@@ -19,6 +20,9 @@ import (
 const (
 	// heartbeatInterval is the time between two reports.
 	heartbeatInterval = time.Second
+	// startInterval replaces it until the node has the cluster time, for which writes wait, but for at most startMax.
+	startInterval = 100 * time.Millisecond
+	startMax      = 10 * time.Second
 	// electionRounds is how many rounds may fail before an error is logged: the meta group may be electing a leader.
 	electionRounds = 3
 	// reportMax bounds one call with a report.
@@ -90,6 +94,8 @@ type HeartbeatConfig struct {
 	Host       Host
 	// Version is the version of this program, for display.
 	Version string
+	// MakesBackups says that this node has a schedule of backups.
+	MakesBackups bool
 	// RepairAfter is the time after which the cluster replaces the replicas of an unreachable node.
 	RepairAfter time.Duration
 	Clock       outbound.Clock
@@ -106,6 +112,7 @@ type Heartbeat struct {
 	searches  int             // rounds that looked for the leader outside the meta group; only Round uses it
 	unreached bool            // by the leader's last reply; only Round uses it
 	requested chan chan error // by Refresh; each inner channel is buffered for the result
+	removed   atomic.Bool
 	mu        struct {
 		sync.Mutex
 		silent       []cluster.NodeID // by the leader's last reply
@@ -125,12 +132,17 @@ func NewHeartbeat(c HeartbeatConfig) *Heartbeat {
 // Run sends a report every heartbeatInterval, and when Refresh requests one, until ctx ends.
 func (h *Heartbeat) Run(ctx context.Context) error {
 	var waiting []chan error
+	began := h.Clock.Monotonic()
 	for failed := 0; ; {
 		err := h.Round(ctx)
 		for _, done := range waiting {
 			done <- err
 		}
-		failed++
+		interval := startInterval
+		if h.hasHadTime() || h.Clock.Monotonic()-began >= startMax {
+			interval = heartbeatInterval
+			failed++
+		}
 		if err == nil {
 			failed = 0
 		}
@@ -138,7 +150,7 @@ func (h *Heartbeat) Run(ctx context.Context) error {
 			h.Observer.TaskFailed("report to the meta group's leader", err)
 		}
 		var more bool
-		waiting, more = h.pause(ctx)
+		waiting, more = h.pause(ctx, interval)
 		if !more {
 			return nil
 		}
@@ -146,8 +158,8 @@ func (h *Heartbeat) Run(ctx context.Context) error {
 }
 
 // pause waits until the next report is due. It returns the callers that wait for that report, and false if ctx ended.
-func (h *Heartbeat) pause(ctx context.Context) (waiting []chan error, more bool) {
-	due := h.Timer.After(heartbeatInterval)
+func (h *Heartbeat) pause(ctx context.Context, interval time.Duration) (waiting []chan error, more bool) {
+	due := h.Timer.After(interval)
 	for {
 		select {
 		case <-ctx.Done():
@@ -210,6 +222,7 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 			rejection = fault.From(err).Message()
 		}
 		if kind == fault.NotFound {
+			h.removed.Store(true)
 			h.Host.Removed()
 		}
 		if kind == fault.Conflict || kind == fault.NotFound {
@@ -222,6 +235,9 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	h.suspectAll(state)
 	return errors.Join(errs...)
 }
+
+// IsRemoved reports whether the cluster has responded that this node is no longer a member.
+func (h *Heartbeat) IsRemoved() bool { return h.removed.Load() }
 
 // suspectAll has this node probe the others itself, because no leader reports on them.
 func (h *Heartbeat) suspectAll(state *cluster.State) {
@@ -239,7 +255,7 @@ func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 		Address:     h.address(state),
 		Relocations: h.Locator.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
 		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(),
-		DiskFree: h.Host.DiskFree(), Upkeep: h.Host.Upkeep(),
+		DiskFree: h.Host.DiskFree(), Upkeep: h.Host.Upkeep(), MakesBackups: h.MakesBackups,
 		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
 	}
 	for _, group := range h.Sync.Corrupt() {

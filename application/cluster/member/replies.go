@@ -16,6 +16,7 @@ var _ outbound.LeaderReplies = (*Replies)(nil)
 // because the use cases that Heartbeat depends on read them. It is safe for concurrent use.
 type Replies struct {
 	clock outbound.Clock
+	timed chan struct{} // closed by the first reply with the cluster time
 	mu    struct {
 		sync.Mutex
 		clusterTime metric.Timestamp       // at timedAt, 0 if no reply had one
@@ -30,7 +31,7 @@ type Replies struct {
 
 // NewReplies returns the Replies of a node that knew the given retention time when it started, at monotonic time 0.
 func NewReplies(clock outbound.Clock, retention outbound.RetentionTime) *Replies {
-	r := &Replies{clock: clock}
+	r := &Replies{clock: clock, timed: make(chan struct{})}
 	r.mu.retention = retention
 	return r
 }
@@ -44,11 +45,24 @@ func (r *Replies) record(reply outbound.ReportReply, state *cluster.State, view 
 	if reply.Clock != 0 || r.mu.repliedAt-r.mu.timedAt > timeKept {
 		r.mu.clusterTime, r.mu.clockLate, r.mu.timedAt = reply.Clock, reply.ClockLate, r.mu.repliedAt
 	}
+	if reply.Clock != 0 && !r.hasHadTime() {
+		close(r.timed)
+	}
 	if reply.Retention.At != 0 {
 		r.mu.retention, r.mu.retainedAt = reply.Retention, r.mu.repliedAt
 	}
 	if state != nil {
 		view.Update(state)
+	}
+}
+
+// hasHadTime reports whether any reply has had the cluster time.
+func (r *Replies) hasHadTime() bool {
+	select {
+	case <-r.timed:
+		return true
+	default:
+		return false
 	}
 }
 
