@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # cluster.sh PACKAGE.deb follows docs/operations/cluster.md. Its three machines are copies of this one that run.sh boots,
 # each in a network namespace. A fourth namespace is the workstation, with the receiver of alerts. None has a route to
-# anything else. Needs what run.sh needs, and iproute2, nftables, openssl and python3.
+# anything else. Needs what run.sh needs, and curl, iproute2, nftables, openssl and python3.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 package=$(realpath "$1")
@@ -85,6 +85,7 @@ follow() {
 cd "$scratch"
 dpkg-deb --extract "$package" unpacked
 cp "$package" raftmetrics.deb
+cp unpacked/usr/share/doc/raftmetrics/deploy/machines.sh .
 echo 'touch /run/booted; exec sleep infinity' >idle.sh
 
 ip netns add "$workstation"
@@ -118,10 +119,6 @@ disown # clean_up ends it with its namespace
 
 for section in 1. 2. 3. 4. 5.; do follow $section; done
 
-echo "--- a client without a certificate is rejected"
-if raftmetrics status --ca ca.pem 2>errors.log; then exit 1; fi
-grep 'rejected the connection' errors.log
-
 echo "--- a node with another token is named, and the cluster stays healthy"
 ssh 10.0.0.2 'echo another-token >/etc/raftmetrics/token'
 await 60 prints 'HEALTHY…on db-1, db-3 and another on db-2,…' ssh 10.0.0.1 raftmetrics status -o table
@@ -134,6 +131,13 @@ grep '^firing TestAlert' pages.log
 follow 7.
 await 300 grep '^firing RaftMetricsDown db-3 .*alerts.md#raftmetricsdown' pages.log
 follow 8.
+echo "--- the console opens with the CA alone"
+ip netns exec "$workstation" curl --fail --silent --location --output /dev/null --cacert ca.pem https://10.0.0.1:8080/
+follow Optional
+echo "--- a client without a certificate is rejected"
+if raftmetrics status 2>errors.log; then exit 1; fi
+grep 'rejected the connection' errors.log
+
 follow Remove
 for machine in "${machines[@]}"; do ssh "$machine" test ! -e /var/lib/raftmetrics; done
 echo "the cluster passed its checks in $SECONDS s"

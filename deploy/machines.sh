@@ -1,0 +1,89 @@
+# Bash functions for the procedures in docs/operations. Source this file on a workstation that has SSH access as root to
+# the machines, in the directory with raftmetrics.deb and, for TLS, ca.pem and ca.key.
+
+# install_package HOST installs the package on a machine without data. It masks the service, which would otherwise start
+# as a single node, and such nodes cannot join a cluster.
+install_package() {
+	ssh "root@$1" 'if [ -n "$(ls -A -I lost+found /var/lib/raftmetrics 2>/dev/null)" ]; then
+			echo "/var/lib/raftmetrics is not empty: stop the service, and move that directory away" >&2
+			exit 1
+		fi
+		cat > raftmetrics.deb' <raftmetrics.deb &&
+		ssh "root@$1" 'systemctl mask --runtime raftmetrics && apt-get install -y ./raftmetrics.deb &&
+			mkdir -p -m 0700 /var/backups/raftmetrics && chown raftmetrics: /var/backups/raftmetrics'
+}
+
+# put_files HOST FILE... copies files into /etc/raftmetrics, where only the service can read them.
+put_files() {
+	tar -c --mode 0600 --owner raftmetrics --group raftmetrics "${@:2}" | ssh "root@$1" 'tar -x -C /etc/raftmetrics'
+}
+
+# set_options HOST NAME=VALUE... replaces options in raftmetrics.conf. An empty value counts as unset.
+set_options() {
+	local option
+	for option in "${@:2}"; do
+		ssh "root@$1" "sed -i -e '/^${option%%=*}=/d' -e '\$a\\' /etc/raftmetrics/raftmetrics.conf &&
+			cat >> /etc/raftmetrics/raftmetrics.conf" <<<"$option" || return
+	done
+}
+
+# sign_certificate ARGUMENT... creates a key and a certificate for a year, with further arguments of openssl req.
+sign_certificate() {
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -CA ca.pem -CAkey ca.key -days 365 \
+		-addext basicConstraints=CA:FALSE "$@"
+}
+
+# issue_certificate HOST gives a machine a new cert.pem and key.pem, for its address and the entries of the file names,
+# such as DNS:metrics.example.org.
+issue_certificate() {
+	local own=DNS:$1
+	if [[ $1 =~ ^[0-9.]+$|: ]]; then own=IP:$1; fi
+	mkdir -p "$1" && touch names &&
+		sign_certificate -subj "/CN=$1" -addext extendedKeyUsage=serverAuth -keyout "$1/key.pem" -out "$1/cert.pem" \
+			-addext "subjectAltName=$(xargs echo "$own" <names | tr ' ' ,)" &&
+		put_files "$1" -C "$1" key.pem cert.pem
+}
+
+# prepare_node HOST FROM NAME=VALUE... installs the package with all options and files in /etc/raftmetrics of the
+# machine FROM. It then sets the address and the given options, and issues a certificate if the node uses TLS.
+prepare_node() {
+	install_package "$1" &&
+		ssh "root@$2" 'tar -c -C /etc/raftmetrics .' | ssh "root@$1" 'tar -x -C /etc/raftmetrics' &&
+		set_options "$1" "BIND_ADDR=$1" ADVERTISE_ADDR= "${@:3}" || return
+	if ! ssh "root@$1" 'grep -q ^TLS_CERT_FILE=. /etc/raftmetrics/raftmetrics.conf'; then
+		return 0
+	elif [ ! -e ca.key ]; then
+		echo "$1 is prepared, but there is no ca.key here: give it a certificate for its address" >&2
+		return 1
+	fi
+	issue_certificate "$1" &&
+		set_options "$1" TLS_CERT_FILE=/etc/raftmetrics/cert.pem TLS_KEY_FILE=/etc/raftmetrics/key.pem
+}
+
+# start_nodes HOST... enables and starts the service.
+start_nodes() {
+	local host
+	for host in "$@"; do
+		ssh "root@$host" 'systemctl unmask --runtime raftmetrics && systemctl enable --now raftmetrics' || return
+	done
+}
+
+# await_healthy HOST waits until a node finds the cluster healthy. After five minutes it shows the status and fails.
+await_healthy() {
+	local deadline=$((SECONDS + 300)) status
+	until status=$(ssh "root@$1" 'raftmetrics status -o table' 2>&1); do
+		if [ $SECONDS -ge $deadline ]; then
+			echo "$status" >&2
+			return 1
+		fi
+		sleep 1
+	done
+}
+
+# restart_nodes HOST... restarts one node at a time, and stops if the cluster does not become healthy again.
+restart_nodes() {
+	local host
+	for host in "$@"; do
+		ssh "root@$host" 'systemctl restart raftmetrics' && await_healthy "$host" || return
+	done
+}
