@@ -202,6 +202,11 @@ test-package: package # install the package, alone and as a cluster of three, on
 	tests/package/run.sh bin/raftmetrics_*.deb
 	tests/package/cluster.sh bin/raftmetrics_*.deb
 
+.PHONY: test-runbooks
+test-runbooks: bin/released ## follow the operators' procedures in their situations, and test the load balancer (needs haproxy)
+	$(TEST) -count=1 -parallel 2 -timeout 45m -v ./tests/e2e -run '^Test(Accidents|Balancer)$$' \
+		-runbooks -release $(CURDIR)/bin/released
+
 .PHONY: test-upgrade
 test-upgrade: bin/released # upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released

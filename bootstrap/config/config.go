@@ -190,9 +190,6 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	if err := env.ParseWithOptions(&c, env.Options{Environment: merged}); err != nil {
 		return Config{}, parseFault(err, merged)
 	}
-	if err := readTestVariables(&c, getenv); err != nil {
-		return Config{}, err
-	}
 	c.explicit = make(map[string]bool, len(merged))
 	for name := range merged {
 		c.explicit[name] = true
@@ -201,7 +198,10 @@ func Load(flags map[string]string, getenv func(string) string) (Config, error) {
 	findQuotedData(&c)
 	c.stores = objectstore.NewStores(c.objectStoreOptions())
 	c.storeVariables = c.findStoreVariables(getenv)
-	err := complete(&c)
+	if err := complete(&c); err != nil {
+		return c, err
+	}
+	err := readTestVariables(&c, getenv)
 	return c, err
 }
 

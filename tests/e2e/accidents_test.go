@@ -178,10 +178,13 @@ var accidents = map[string]struct {
 	"The shards lack archived samples": {func(*site) {}, "960 960 960"},
 }
 
-// TestAccidents follows each procedure of docs/operations/archive-recovery.md.
+// TestAccidents follows the runbooks, and each procedure of docs/operations/archive-recovery.md.
 func TestAccidents(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
+	for name, r := range runbooks {
+		t.Run(name, r.test)
+	}
 	page := readOperation(t, "archive-recovery")
 	for name, accident := range accidents {
 		var steps string

@@ -29,7 +29,6 @@ func TestExamples(t *testing.T) {
 	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
 	t.Run("SingleNode", typeSingleNode)
-	t.Run("Growth", typeGrowth)
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
 	t.Run("Archive", typeArchive)

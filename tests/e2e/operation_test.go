@@ -60,24 +60,19 @@ func readOperation(t *testing.T, name string) string {
 }
 
 // typeOperation starts the processes of the cluster in docs/operations/deploy.md and runs other pages of that folder
-// on it: a fourth node joins, another one leaves, and in the end all nodes are killed and recovered.
+// on it. TestAccidents has the procedures that need a situation.
 func typeOperation(t *testing.T) {
 	nodetest.Long(t)
 	r := newReader(t)
 	r.follow(readOperation(t, "deploy"))
 	r.follow(readPage(t, "docs/operations.md"))
-	for _, name := range []string{"replication", "sizing", "upgrade"} {
+	for _, name := range []string{"replication", "sizing"} {
 		r.follow(readOperation(t, name))
 	}
 	r.same = showsWords
 	r.follow(readOperation(t, "status"))
-	scaling, _ := cutSection(t, readOperation(t, "membership"), "Adding and removing nodes")
-	r.follow(scaling)
 	r.follow(readOperation(t, "retention"))
-	recovery, backups := cutSection(t, readOperation(t, "backup"), "Disaster recovery")
-	r.follow(backups)
-	r.killServers()
-	r.follow(recovery)
+	r.follow(readOperation(t, "backup"))
 }
 
 // newSingleNode returns a reader whose node has flushed an old and a recent sample.
@@ -93,14 +88,14 @@ func newSingleNode(t *testing.T) *reader {
 	return r
 }
 
-// typeSingleNode follows the guides that need no cluster. tests/docker has the rest of docs/operations/damage.md.
+// typeSingleNode follows the guides that need no cluster.
 func typeSingleNode(t *testing.T) {
 	nodetest.Long(t)
 	r := newSingleNode(t)
-	badBlocks, _ := cutSection(t, readOperation(t, "damage"), "Bad blocks")
-	r.follow(badBlocks)
 	r.follow(readOperation(t, "monitoring"))
 	recovery, running := cutSection(t, readOperation(t, "node"), "WAL corruption on a single node")
+	_, running = cutSection(t, running, "Too many series")
+	_, running = cutSection(t, running, "Full disk")
 	r.follow(running)
 	r.killServers()
 	logs, err := filepath.Glob(filepath.Join(r.folder, "data", "raftlog", "*.log"))
@@ -109,13 +104,6 @@ func typeSingleNode(t *testing.T) {
 		r.check(os.Remove(name))
 	}
 	r.follow(recovery)
-}
-
-// typeGrowth grows a single node into a cluster, and replaces one of the new nodes.
-func typeGrowth(t *testing.T) {
-	nodetest.Long(t)
-	_, page := cutSection(t, readOperation(t, "membership"), "Adding and removing nodes")
-	newSingleNode(t).follow(page)
 }
 
 // typeAccess starts the servers of docs/access.md. The tokens of the first allow what the document says.

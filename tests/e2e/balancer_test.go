@@ -1,0 +1,132 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
+)
+
+// balancerBlocks returns the manual's configuration for HAProxy, and its lines for TLS.
+func balancerBlocks(t *testing.T) (config, secure string) {
+	t.Helper()
+	blocks := codeBlock.FindAllStringSubmatch(section(t, "operations/deploy", "Load balancer"), -1)
+	return blocks[0][3], blocks[1][3]
+}
+
+func TestManualShowsShippedBalancer(t *testing.T) {
+	if config, _ := balancerBlocks(t); !strings.HasSuffix(readPage(t, "deploy/haproxy.cfg"), config) {
+		t.Errorf("deploy/haproxy.cfg differs from\n%s", config)
+	}
+}
+
+// traffic sends writes without an idempotency key, and queries, and never repeats one.
+type traffic struct {
+	*production
+	balancer     string
+	values       atomic.Int64 // each write has its own
+	acknowledged sync.Map
+}
+
+func (c *traffic) request(isWrite bool) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 6*time.Second)
+	defer cancel()
+	path, body, value := "/aggregate?metric=orders", "", c.values.Add(1)
+	if isWrite {
+		path, body = "/metrics", fmt.Sprintf(`{"metric_name":"load","value":%d,"tags":{"n":"%d"}}`, value, value%shops)
+	}
+	r, err := c.send(ctx, c.balancer+path, c.read("token"), body)
+	if err == nil && r.Status >= http.StatusMultipleChoices {
+		err = &node.StatusError{Response: r, Request: path}
+	}
+	if err == nil && isWrite {
+		c.acknowledged.Store(fmt.Sprint(value), true)
+	}
+	return err
+}
+
+// during sends 50 requests a second while an event happens, and for 10 s after it. Only those within grace may fail.
+func (c *traffic) during(name string, grace time.Duration, event func()) {
+	var (
+		requests     sync.WaitGroup
+		sent, failed atomic.Int64
+	)
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer func() {
+		cancel()
+		requests.Wait()
+		c.t.Logf("%s: %d of %d requests failed", name, failed.Load(), sent.Load())
+	}()
+	began := time.Now()
+	requests.Go(func() {
+		for fleet.Pause(ctx, 20*time.Millisecond) == nil {
+			requests.Go(func() {
+				at := time.Since(began)
+				if err := c.request(sent.Add(1)%2 == 0); err != nil {
+					failed.Add(1)
+					if at >= grace {
+						c.t.Errorf("%s: the request at %v failed: %v", name, at, err)
+					}
+				}
+			})
+		}
+	})
+	event()
+	c.check(fleet.Pause(ctx, 10*time.Second))
+}
+
+// TestBalancer restarts, kills and freezes nodes behind HAProxy.
+func TestBalancer(t *testing.T) {
+	if !*allRunbooks {
+		t.Skip("it is slow; make test-runbooks runs it")
+	}
+	haproxy := tool.Find(t, "/usr/sbin/haproxy", "haproxy")
+	p := newProduction(t, "", 3)
+	p.client.Transport.(*http.Transport).DisableKeepAlives = false //nolint:errcheck // newProduction has set it
+	defer p.client.CloseIdleConnections()
+	config, secure := balancerBlocks(t)
+	secure = strings.NewReplacer(":443", "10.0.0.4:8080", "/etc/haproxy", p.folder).Replace(secure)
+	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
+	p.run("sign_certificate -subj /CN=site -addext subjectAltName=IP:10.0.0.4 -keyout site.pem -out site.pem")
+	balancer, err := node.Spawn(t.Context(), haproxy, nil, "-db", "-n", "400", "-f", p.folder+"/haproxy.cfg")
+	p.check(err)
+	defer func() {
+		balancer.Kill()
+		if t.Failed() {
+			t.Log(balancer.Log())
+		}
+	}()
+	c := &traffic{production: p, balancer: p.url(4)}
+	p.eventually(func(context.Context) error { return c.request(true) })
+
+	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
+	c.during("kill", 5*time.Second, p.service(2).Kill)
+	c.during("return", 0, func() { p.run("restart_nodes 10.0.0.2") })
+	c.during("freeze", 5*time.Second, func() { p.check(p.service(3).Signal(syscall.SIGSTOP)) })
+	p.check(p.service(3).Signal(syscall.SIGCONT))
+	p.checkService()
+
+	p.run("raftmetrics sql \"SELECT value::BIGINT FROM samples WHERE metric = 'load'\" -o csv > values")
+	stored := map[any]bool{}
+	for _, value := range strings.Split(p.read("values"), "\n")[1:] {
+		if stored[value] {
+			t.Errorf("write %s is stored twice", value)
+		}
+		stored[value] = true
+	}
+	for value := range c.acknowledged.Range {
+		if !stored[value] {
+			t.Errorf("write %s is lost", value)
+		}
+	}
+	t.Logf("%d writes are stored", len(stored))
+}

@@ -1,0 +1,303 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+)
+
+var (
+	allRunbooks = flag.Bool("runbooks", false, "follow the slow procedures too, as make test-runbooks does")
+	releaseFlag = flag.String("release", "", "the program of the last release, which a runbook upgrades")
+)
+
+const (
+	membershipGuide = "operations/membership"
+	backupGuide     = "operations/backup"
+	growth          = "Growing a single node into a cluster"
+	intoService     = "Put the new node into service"
+)
+
+// runbook is a task of an operator.
+type runbook struct {
+	follow      func(*production) // brings the situation about, and types the procedure
+	isSingle    bool              // it begins with one node instead of three
+	isQuick     bool              // it runs without -runbooks
+	fromRelease bool
+}
+
+var runbooks = map[string]runbook{
+	"Renew certificates":        {follow: renewCertificates},
+	"Rotate the cluster secret": {follow: rotateSecret},
+	"Rotate the admin token":    {follow: rotateToken},
+	"Set a retention":           {follow: setRetention},
+	"Set up the archive":        {follow: setUpArchive},
+	"Migrate from Prometheus":   {follow: migrate},
+	"Move a node":               {follow: moveNode},
+	"Replace a dead node":       {follow: replaceNode, isQuick: true},
+	"Remove a node":             {follow: removeNode},
+	"Lose two of three":         {follow: loseQuorum},
+	"Restore three nodes":       {follow: restoreCluster, isQuick: true},
+	"Too many series":           {follow: dropSeries},
+	"Full disk":                 {follow: freeDisk},
+	"Repair a sealed file":      {follow: repairSealedFile, isSingle: true},
+	"Give up damaged days":      {follow: giveUpDays, isSingle: true},
+	"Grow a single node":        {follow: grow, isSingle: true},
+	"Upgrade":                   {follow: upgrade, fromRelease: true},
+}
+
+func (r runbook) test(t *testing.T) {
+	if !r.isQuick && !*allRunbooks {
+		t.Skip("it is slow; make test-runbooks runs it")
+	}
+	t.Parallel()
+	program, machines := "", 3
+	if r.isSingle {
+		machines = 1
+	}
+	if r.fromRelease {
+		if program = *releaseFlag; program == "" {
+			t.Fatal("-release is missing")
+		}
+	}
+	p := newProduction(t, program, machines)
+	r.follow(p)
+	p.checkService()
+}
+
+func renewCertificates(p *production) {
+	p.run(`(eval "$(declare -f sign_certificate | sed 's/-days 365/-days 2/')"
+		for host in $hosts; do issue_certificate $host; done)`)
+	const lastsAMonth = "openssl s_client -connect $host:8080 2>/dev/null | openssl x509 -checkend 2592000"
+	p.await("for host in $hosts; do "+lastsAMonth+" | grep 'will expire'; done", "")
+	p.follow("access", "Renewing certificates")
+	p.await("for host in $hosts; do "+lastsAMonth+"; done", "")
+}
+
+// rotateSecret ends with a new node, which only the new secret admits.
+func rotateSecret(p *production) {
+	old := p.read("cluster-secret")
+	p.follow("access", "Rotating the cluster secret")
+	p.follow(membershipGuide, "Add a node")
+	p.run("ssh root@10.0.0.4 'grep -v " + old + " /etc/raftmetrics/cluster-secret'")
+	p.members = append(p.members, 4)
+}
+
+func rotateToken(p *production) {
+	old := p.read("token")
+	steps := stepsOf(section(p.t, "access", "Rotating the admin token"))
+	const onAll = "for host in $hosts; do raftmetrics ls --server https://$host:8080 %s; done"
+	p.typeStep(steps[0])
+	p.await(fmt.Sprintf(onAll, ""), "")
+	p.run(fmt.Sprintf(onAll, "--token "+old))
+	p.typeStep(steps[1])
+	p.await(fmt.Sprintf(onAll, "--token "+old+" 2>&1 | grep '^raftmetrics: .*token'"), "")
+}
+
+func setRetention(p *production) {
+	p.followText(substitute(p.t, section(p.t, "operations/retention", "Limit the age"), "No sample would expire.",
+		fmt.Sprintf("… %d …", oldDays*samplesPerDay)))
+	p.samples -= oldDays * samplesPerDay
+}
+
+func setUpArchive(p *production) {
+	p.same = showsWords
+	p.follow("operations/archive", "Archive to a directory")
+	p.run("find /srv/archive -name '*.parquet' | grep .")
+}
+
+// migrate gives the flags of each serve command to all nodes, as the page says. TestMigration checks the notifications.
+func migrate(p *production) {
+	m := newMigration(p.t, p.inbox.smtp, serveApplication(p.t, &atomic.Int64{}))
+	before := time.Now()
+	awaitScrapeAfter(p.t, m.client(m.prometheus), before)
+	steps := strings.NewReplacer("http://localhost:8080", p.url(1), node.Token, p.read("token")).
+		Replace(strings.Join(m.steps[:6], "\n"))
+	for _, e := range examples(steps) {
+		switch words := strings.Fields(strings.ReplaceAll(e.typed, "\\\n", "")); {
+		case words[0] == "systemctl":
+			m.systemctl(words[1], words[2:]...)
+		case strings.HasPrefix(e.typed, "raftmetrics serve"):
+			p.mu.Lock()
+			p.mu.flags = words[2:]
+			p.mu.Unlock()
+			p.run("for host in $hosts; do ssh root@$host systemctl restart raftmetrics; done; await_healthy 10.0.0.1")
+		case strings.HasPrefix(e.typed, "raftmetrics compare"):
+			p.await(e.typed, e.printed)
+		default:
+			p.typeStep(e)
+		}
+	}
+	p.await(fmt.Sprintf("raftmetrics query capacity --agg max --to %d", before.Unix()+2), "MAX 10")
+	p.run("raftmetrics export --silences | grep Silenced")
+}
+
+func moveNode(p *production) {
+	p.follow(membershipGuide, "Moving a node to another machine")
+	p.members = []int{1, 2, 4}
+}
+
+func replaceNode(p *production) {
+	p.destroy(3)
+	p.writeDay(1)
+	p.await("raftmetrics node list -o csv | grep db-3,control,silent", "")
+	p.follow(membershipGuide, "Replacing a failed node")
+	p.members = []int{1, 2, 4}
+}
+
+// removeNode removes the node that makes the backups and gets the commands.
+func removeNode(p *production) {
+	p.follow(membershipGuide, "Add a node")
+	p.await("raftmetrics status", "HEALTHY 4 nodes…")
+	p.follow(membershipGuide, "Remove a node")
+	p.members = []int{2, 3, 4}
+}
+
+func grow(p *production) {
+	p.follow(membershipGuide, growth)
+	p.members = []int{1, 2, 3}
+}
+
+func loseQuorum(p *production) {
+	p.await("raftmetrics verify", "") // The survivor has all writes.
+	p.destroy(2, 3)
+	p.follow(backupGuide, "Disaster recovery", intoService)
+	grow(p)
+}
+
+// restoreCluster has an older backup whose name sorts last.
+func restoreCluster(p *production) {
+	old := p.awaitBackup()
+	p.run("cp " + old + " " + filepath.Dir(old) + "/audit.json")
+	p.writeDay(1)
+	p.awaitBackup()
+	p.destroy(1, 2, 3)
+	p.run("hosts=10.0.0.1")
+	p.follow(productionGuide, "4. Install and start the nodes")
+	p.follow(backupGuide, "Restore and resharding", intoService)
+	grow(p)
+}
+
+func dropSeries(p *production) {
+	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+		for user := range 6000 {
+			_, _ = fmt.Fprintf(w, "logins{user=\"%d\"} 1\n", user)
+		}
+		_, _ = fmt.Fprintln(w, `logins{kind="service"} 7`)
+	}))
+	p.t.Cleanup(target.Close)
+	job := fmt.Sprintf("scrape_configs:\n - job_name: app\n   scrape_interval: 2s\n   static_configs: [{targets: [%q]}]\n",
+		target.Listener.Addr())
+	p.write(p.t, "prometheus.yml", job)
+	p.run(`for host in $hosts; do
+		put_files $host prometheus.yml
+		set_options $host PROMETHEUS_CONFIG=/etc/raftmetrics/prometheus.yml SERIES_PER_METRIC_MAX=4000
+		ssh root@$host systemctl restart raftmetrics
+	done`)
+	p.await("raftmetrics status | grep series_limit && raftmetrics verify", "")
+	finding, rest, _ := strings.Cut(section(p.t, "operations/node", "Too many series"), "```yaml\n")
+	rule, deletion, _ := strings.Cut(rest, "```")
+	p.followText(finding)
+	p.write(p.t, "prometheus.yml", job+rule)
+	p.run("for host in $hosts; do put_files $host prometheus.yml; done")
+	p.await("raftmetrics promql 'scrape_samples_post_metric_relabeling{job=\"app\"}'", " app 1")
+	p.followText(substitute(p.t, deletion, "localhost:8080", p.url(1)))
+	p.await("raftmetrics promql 'sum(logins)'", "VALUE 7")
+}
+
+// freeDisk moves the nodes to small disks, which old samples have filled.
+func freeDisk(p *production) {
+	const reserveBytes = 512 << 20
+	for _, number := range p.members {
+		data := p.path(number, "var/lib/raftmetrics")
+		p.run("host=" + p.host(number))
+		p.run("ssh root@$host 'systemctl stop raftmetrics && mkdir old && mv /var/lib/raftmetrics/* old'")
+		if err := syscall.Mount("tmpfs", data, "tmpfs", 0, "size=4G,mode=0700"); err != nil {
+			p.t.Skipf("a full disk needs the right to mount a tmpfs: %v", err)
+		}
+		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
+		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && restart_nodes $host")
+	}
+	values := rand.New(rand.NewPCG(1, 1))
+	for ago := 60; ago > 30; ago-- {
+		var lines strings.Builder
+		for i := range int64(86400) {
+			fmt.Fprintf(&lines, "noise,n=%d value=%v %d\n", i%shops, values.Float64(), p.daysAgo(ago)+i)
+		}
+		p.writeLines(1, lines.String())
+	}
+	p.run("raftmetrics flush")
+	p.awaitBackup()
+	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.
+		for _, number := range p.members {
+			data := p.path(number, "var/lib/raftmetrics")
+			var disk syscall.Statfs_t
+			p.check(syscall.Statfs(data, &disk))
+			size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + reserveBytes - 2<<20
+			p.check(syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
+		}
+		return p.attempt(ctx, example{typed: "raftmetrics status | grep disk_full && ! raftmetrics write probe=1"})
+	})
+	p.follow("operations/node", "Full disk")
+	p.samples -= oldDays * samplesPerDay
+}
+
+// damageSealedFile overwrites the samples in a sealed file that is in a backup, and returns the error of a query.
+func damageSealedFile(p *production) string {
+	p.run("raftmetrics flush")
+	p.awaitBackup()
+	p.run("sudo systemctl stop raftmetrics")
+	files, err := filepath.Glob(p.path(1, "var/lib/raftmetrics/shards/*/*.sealed"))
+	if len(files) == 0 {
+		p.t.Fatalf("no sealed file: %v", err)
+	}
+	content, err := os.ReadFile(files[0])
+	p.check(err)
+	clear(content[len(content)/4:])
+	p.check(os.WriteFile(files[0], content, 0o600))
+	p.run("sudo systemctl start raftmetrics")
+	return p.expect(http.StatusInternalServerError, p.url(1)+"/aggregate?metric=orders&agg=p50", p.read("token"), "")
+}
+
+func repairSealedFile(p *production) {
+	damageSealedFile(p)
+	p.follow("operations/damage", "Repair a sealed file from a backup")
+}
+
+func giveUpDays(p *production) {
+	failure := damageSealedFile(p)
+	days := regexp.MustCompile(`\d{4}-\d\d-\d\d`).FindAllString(failure, 2)
+	if len(days) == 0 {
+		p.t.Fatalf("the error names no day: %s", failure)
+	}
+	first, last := days[0], days[len(days)-1]
+	p.followText(strings.NewReplacer("cpu_usage", "orders", "2025-11-27", first, "2025-11-28", last).
+		Replace(section(p.t, "operations/damage", "Give up the damaged days")))
+	p.samples = 0 // All days are imported again.
+	p.writeHistory()
+}
+
+func upgrade(p *production) {
+	p.mu.Lock()
+	p.mu.packaged = nodetest.Binary()
+	p.mu.Unlock()
+	p.follow("operations/upgrade", "Upgrade a cluster")
+	for _, number := range p.members {
+		p.run(fmt.Sprintf("test /proc/%d/exe -ef bin/raftmetrics", p.service(number).PID()))
+	}
+}
