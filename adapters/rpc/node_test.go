@@ -42,10 +42,11 @@ func TestReport(t *testing.T) {
 		Corrupt: []outbound.CorruptReplica{
 			{Group: cluster.MetaGroup(), Epoch: 2}, {Group: cluster.ShardGroup(7), Epoch: 6},
 		},
-		Shards:   testStatus(),
-		Clock:    1_700_000_000_000_000,
-		DiskFree: new(int64(0)),
-		Setup:    "abc",
+		Shards:       testStatus(),
+		Clock:        1_700_000_000_000_000,
+		DiskFree:     new(int64(0)),
+		Setup:        "abc",
+		MakesBackups: true,
 		Upkeep: cluster.Upkeep{
 			SealedFiles:       1,
 			SealedBytes:       2,
@@ -89,10 +90,11 @@ func TestReportsOfAnotherNode(t *testing.T) {
 	p := r.peers(t)
 	want := []outbound.HeardReport{
 		{
-			Node:   newNode(t, "a", 1).ID(),
-			Age:    3 * time.Second,
-			Upkeep: cluster.Upkeep{SealedFiles: 2},
-			Shards: testStatus(),
+			Node:         newNode(t, "a", 1).ID(),
+			Age:          3 * time.Second,
+			MakesBackups: true,
+			Upkeep:       cluster.Upkeep{SealedFiles: 2},
+			Shards:       testStatus(),
 			DiskFree: new(
 				int64(1 << 40),
 			),

@@ -395,3 +395,21 @@ func TestIdleSessionIsReopened(t *testing.T) {
 	}
 	n.wantSamples(t, batch, 3)
 }
+
+type closedTimeGate struct{}
+
+func (closedTimeGate) AwaitTime(context.Context) error {
+	return fault.New(fault.Unavailable, "time_unknown", "no time")
+}
+
+func TestOnlySamplesWithoutTimestampNeedTheClusterTime(t *testing.T) {
+	n := newNode(t, 8)
+	o := n.options()
+	o.TimeGate = closedTimeGate{}
+	batch := observations(t, 3) // The first one has no timestamp.
+	_, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: batch})
+	wantFault(t, err, fault.Unavailable, "time_unknown")
+	if _, err := ingest.New(o).Record(t.Context(), inbound.RecordRequest{Observations: batch[1:]}); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -49,7 +49,8 @@ func TestBackupLocations(t *testing.T) {
 	url := s3.URL("nightly/a.tar")
 	f(create+url, "", 0, summary)
 	f(create+url, "", 1, "exists already")
-	f("backup restore "+s3.URL("nightly")+" --data-dir fetched", "", 1, url)
+	f("backup verify "+s3.URL("nightly"), "", 0, "The newest backup is "+url)
+	f("backup restore "+s3.URL("night")+" --data-dir fetched", "", 1, "has no backups")
 	f("backup restore "+url+" --data-dir piped", "", 2, "expected an empty directory")
 	s3.Inject(s3test.Fault{Effect: s3test.CutResponse, Op: s3test.Get, Times: 2})
 	f("backup restore "+url+" --data-dir fetched", "", 0, summary)
@@ -66,6 +67,7 @@ func TestBackupLocations(t *testing.T) {
 			t.Errorf("the list has a pruned backup:\n%s", listed)
 		}
 		f("backup verify "+first, "", 1, "does not exist")
+		f("backup verify "+place, "", 0, "The newest backup is "+second)
 		f("backup verify "+second, "", 0, "2 of 2 checksums right")
 		f("backup restore "+second+" --shards 3 --data-dir "+filepath.Join(t.TempDir(), "data"), "", 0, summary)
 	}

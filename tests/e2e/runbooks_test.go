@@ -123,6 +123,7 @@ func setUpArchive(p *production) {
 // migrate gives the flags of each serve command to all nodes, as the page says. TestMigration checks the notifications.
 func migrate(p *production) {
 	m := newMigration(p.t, p.inbox.smtp, serveApplication(p.t, &atomic.Int64{}))
+	p.run("raftmetrics rules rm drill") // Prometheus lacks it, which the comparison reports.
 	before := time.Now()
 	awaitScrapeAfter(p.t, m.client(m.prometheus), before)
 	steps := strings.NewReplacer("http://localhost:8080", p.url(1), node.Token, p.read("token")).
@@ -143,7 +144,7 @@ func migrate(p *production) {
 		}
 	}
 	p.await(fmt.Sprintf("raftmetrics query capacity --agg max --to %d", before.Unix()+2), "MAX 10")
-	p.run("raftmetrics export --silences | grep Silenced")
+	p.run("raftmetrics export --silences | grep Silenced && raftmetrics rules set drill drill.yml")
 }
 
 func moveNode(p *production) {
@@ -206,7 +207,7 @@ func dropSeries(p *production) {
 	p.write(p.t, "prometheus.yml", job)
 	p.run(`for host in $hosts; do
 		put_files $host prometheus.yml
-		set_options $host PROMETHEUS_CONFIG=/etc/raftmetrics/prometheus.yml SERIES_PER_METRIC_MAX=4000
+		set_options $host PROMETHEUS_CONFIG=/etc/raftmetrics/prometheus.yml SERIES_PER_METRIC_MAX=1000
 		ssh root@$host systemctl restart raftmetrics
 	done`)
 	p.await("raftmetrics status | grep series_limit && raftmetrics verify", "")
@@ -281,7 +282,7 @@ func repairSealedFile(p *production) {
 
 func giveUpDays(p *production) {
 	failure := damageSealedFile(p)
-	days := regexp.MustCompile(`\d{4}-\d\d-\d\d`).FindAllString(failure, 2)
+	days := regexp.MustCompile(`\d{4}-\d\d-\d\d`).FindAllString(failure, -1)
 	if len(days) == 0 {
 		p.t.Fatalf("the error names no day: %s", failure)
 	}

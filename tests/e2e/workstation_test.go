@@ -54,7 +54,8 @@ func newWorkstation(t *testing.T, program string) *workstation {
 	w.mu.services = map[string]*node.Process{}
 	w.names = strings.NewReplacer("http://10.0.0.100:9000", w.inbox.url, "10.0.0.", w.network, ":8080", ":"+w.port,
 		"/etc/raftmetrics", "etc/raftmetrics", "/var/lib/raftmetrics", "var/lib/raftmetrics",
-		"/var/backups/raftmetrics", w.folder+"/backups", "group_wait: 10s", "group_wait: 0s")
+		"/var/backups/raftmetrics", w.folder+"/backups", "group_wait: 10s", "group_wait: 0s",
+		"8 of 8 shards", "2 of 2 shards", "8 shards", "2 shards", "  8  …", "  2  …")
 	for number := 1; number <= machinesMax; number++ {
 		w.check(os.MkdirAll(w.path(number, "var/lib"), 0o700))
 	}
@@ -161,7 +162,7 @@ func (w *workstation) startService(host string) error {
 		return nil
 	}
 	environment := []string{
-		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1",
+		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1", "SHARDS=2",
 		"RAFTMETRICS_TEST_BACKUP_EVERY=10s", "RAFTMETRICS_TEST_SEAL_BYTES=4096",
 	}
 	args := append([]string{"--chdir", filepath.Join(w.folder, "machines", host), w.mu.installed[host]}, w.mu.flags...)

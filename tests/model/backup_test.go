@@ -77,7 +77,8 @@ func (w *world) restoreBeside() error {
 	}
 	dir, shards := filepath.Join(w.dir, w.unique("restored")), pick(w, "1", "2", "2", "3")
 	w.notef("%s shards", shards)
-	if err := w.restore(dir, nil, "--shards", shards); err != nil {
+	salvages := fmt.Sprint("--allow-missing-shards=", shards != "3") // which must cost an intact backup nothing
+	if err := w.restore(dir, nil, "--shards", shards, salvages); err != nil {
 		return err
 	}
 	restored, err := node.Start(w.ctx, nodetest.Binary(), dir, w.options...)

@@ -19,7 +19,10 @@ import (
 
 // removalPoll is the interval at which node rm --wait polls the removal. A removed node responds for only one more
 // second, and may be the one that is polled.
-const removalPoll = 200 * time.Millisecond
+const removalPoll = 500 * time.Millisecond
+
+// removalFailuresMax is how many polls in a row may fail, as while the meta group changes its leader.
+const removalFailuresMax = 10
 
 func (c *factory) node() *cobra.Command {
 	ls := c.tableCommand(&cobra.Command{
@@ -147,9 +150,12 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 	}
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
-	for last := -1; ; {
+	for last, failures := -1, 0; ; {
 		left, gone, err := s.removeNode(ctx, node)
 		switch {
+		case wait && fault.KindOf(err) == fault.Unavailable && failures < removalFailuresMax:
+			failures++
+			left = last
 		case err != nil:
 			return err
 		case gone:
@@ -158,6 +164,8 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 		case !wait:
 			return s.outf("%s is being removed: it still has %s to move to other nodes; --wait waits for that",
 				node, pluralOf(left, "replica", "replicas"))
+		default:
+			failures = 0
 		}
 		if left != last {
 			p.Step("%s has %s left", node, pluralOf(left, "replica", "replicas"))

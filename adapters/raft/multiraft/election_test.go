@@ -208,3 +208,22 @@ func TestAbstentionEnds(t *testing.T) {
 		}
 	})
 }
+
+// TestKnownLogsEndAbstention restarts a leader and a replica that has missed its term, as after a stop of one node
+// after the other. In half of the runs, only the latter reaches both others.
+func TestKnownLogsEndAbstention(t *testing.T) {
+	forSeeds(t, func(t *testing.T, seed int) {
+		t.Helper()
+		c := newCluster(t, Limits{}, 1, 2, 3)
+		first := c.leader()
+		first.down = true
+		c.commitWithout(c.electWithin(20*electionTicks), first)
+		for _, m := range c.members {
+			c.start(m)
+		}
+		if seed%2 == 1 {
+			c.drop = func(m *raftpb.Message) bool { return m.GetFrom() != first.id && m.GetTo() != first.id }
+		}
+		c.electWithin(abstainTicks)
+	})
+}

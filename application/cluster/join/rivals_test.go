@@ -69,11 +69,11 @@ func TestOnlyALoneFounderStopsServing(t *testing.T) {
 		writer.EXPECT().Admit(gomock.Any(), 1).AnyTimes()
 		storage := inboundmock.NewMockStorage(ctrl)
 		storage.EXPECT().Verify(gomock.Any()).AnyTimes()
-		f := func(stops bool, hosts []string, members ...string) {
+		f := func(stops bool, c join.RivalsConfig, members ...string) {
 			t.Helper()
-			r := join.NewRivals(join.RivalsConfig{
-				Hosts: hosts, View: meta.NewView(states.New(t, members...)), Clock: states.Clock{},
-			})
+			c.View = meta.NewView(states.New(t, members...))
+			c.Clock = states.Clock{}
+			r := join.NewRivals(c)
 			check := func(problem, stopped bool) {
 				t.Helper()
 				if _, err := r.GuardVerification(storage).Verify(t.Context()); (err != nil) != stopped {
@@ -92,8 +92,9 @@ func TestOnlyALoneFounderStopsServing(t *testing.T) {
 			time.Sleep(time.Minute)
 			check(false, false)
 		}
-		f(true, nil, "b")
-		f(false, []string{"x:1"}, "b")
-		f(false, nil, "b", "x")
+		f(true, join.RivalsConfig{}, "b")
+		f(false, join.RivalsConfig{Hosts: []string{"x:1"}}, "b")
+		f(false, join.RivalsConfig{Recovered: true}, "b")
+		f(false, join.RivalsConfig{}, "b", "x")
 	})
 }

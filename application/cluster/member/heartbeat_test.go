@@ -300,3 +300,28 @@ func TestConfirmWaitsForANewLeader(t *testing.T) {
 	f(time.Hour, shown, "no_leader")
 	f(0, shown+day, "time_not_confirmed")
 }
+
+func TestTimeGateOpensWithTheFirstClusterTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, view, peers := heartbeat(t)
+		await := func(view *meta.View) error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+			defer cancel()
+			return member.TimeGate{Replies: h.Replies, View: view}.AwaitTime(ctx)
+		}
+		if err := await(meta.NewView(states.New(t, "c"))); err != nil {
+			t.Errorf("a single node: %v", err)
+		}
+		if err := await(view); fault.KindOf(err) != fault.Unavailable {
+			t.Errorf("before any reply: %v, want Unavailable", err)
+		}
+		gomock.InOrder(
+			peers.EXPECT().Report(gomock.Any(), gomock.Any()).Times(2), // The leader lacks a majority of the clocks.
+			peers.EXPECT().Report(gomock.Any(), gomock.Any()).Return(outbound.ReportReply{Clock: 1e15}, nil),
+		)
+		go func() { _ = h.Run(t.Context()) }()
+		if err := await(view); err != nil || h.Times().Cluster == 0 {
+			t.Errorf("AwaitTime=%v at the cluster time %v", err, h.Times().Cluster)
+		}
+	})
+}
