@@ -221,6 +221,25 @@ func dropSeries(p *production) {
 	p.await("raftmetrics promql 'sum(logins)'", "VALUE 7")
 }
 
+const noisePerDay = 86400
+
+// writeNoise writes days that are older than those of orders, with values that do not compress.
+func (p *production) writeNoise(days int) {
+	values := rand.New(rand.NewPCG(1, 1))
+	for day := range days {
+		var lines strings.Builder
+		start := p.daysAgo(100 - day)
+		for i := range int64(noisePerDay) {
+			fmt.Fprintf(&lines, "noise,n=%d value=%v %d\n", i%shops, values.Float64(), start+i)
+		}
+		p.writeLines(1, lines.String())
+	}
+}
+
+func (p *production) wantNoise(days int) {
+	p.await("raftmetrics export noise | wc -l", fmt.Sprint(days*noisePerDay))
+}
+
 // freeDisk moves the nodes to small disks, which old samples have filled.
 func freeDisk(p *production) {
 	const reserveBytes = 512 << 20
@@ -234,14 +253,7 @@ func freeDisk(p *production) {
 		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
 		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && restart_nodes $host")
 	}
-	values := rand.New(rand.NewPCG(1, 1))
-	for ago := 60; ago > 30; ago-- {
-		var lines strings.Builder
-		for i := range int64(86400) {
-			fmt.Fprintf(&lines, "noise,n=%d value=%v %d\n", i%shops, values.Float64(), p.daysAgo(ago)+i)
-		}
-		p.writeLines(1, lines.String())
-	}
+	p.writeNoise(20)
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.
@@ -258,26 +270,26 @@ func freeDisk(p *production) {
 	p.samples -= oldDays * samplesPerDay
 }
 
-// damageSealedFile overwrites the samples in a sealed file that is in a backup, and returns the error of a query.
+// damageSealedFile flips a bit in the largest sealed file, after a backup, and returns the error of a query.
 func damageSealedFile(p *production) string {
+	p.writeNoise(2)
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.run("sudo systemctl stop raftmetrics")
-	files, err := filepath.Glob(p.path(1, "var/lib/raftmetrics/shards/*/*.sealed"))
-	if len(files) == 0 {
-		p.t.Fatalf("no sealed file: %v", err)
-	}
-	content, err := os.ReadFile(files[0])
+	p.run("sudo sh -c 'ls -S /var/lib/raftmetrics/shards/*/*.sealed' > sealed")
+	name := p.path(1, strings.Fields(p.read("sealed"))[0])
+	content, err := os.ReadFile(name)
 	p.check(err)
-	clear(content[len(content)/4:])
-	p.check(os.WriteFile(files[0], content, 0o600))
+	content[len(content)/2] ^= 1
+	p.check(os.WriteFile(name, content, 0o600))
 	p.run("sudo systemctl start raftmetrics")
-	return p.expect(http.StatusInternalServerError, p.url(1)+"/aggregate?metric=orders&agg=p50", p.read("token"), "")
+	return p.expect(http.StatusInternalServerError, p.url(1)+"/aggregate?metric=noise&agg=p50", p.read("token"), "")
 }
 
 func repairSealedFile(p *production) {
 	damageSealedFile(p)
 	p.follow("operations/damage", "Repair a sealed file from a backup")
+	p.wantNoise(2)
 }
 
 func giveUpDays(p *production) {
@@ -287,10 +299,10 @@ func giveUpDays(p *production) {
 		p.t.Fatalf("the error names no day: %s", failure)
 	}
 	first, last := days[0], days[len(days)-1]
-	p.followText(strings.NewReplacer("cpu_usage", "orders", "2025-11-27", first, "2025-11-28", last).
+	p.followText(strings.NewReplacer("cpu_usage", "noise", "2025-11-27", first, "2025-11-28", last).
 		Replace(section(p.t, "operations/damage", "Give up the damaged days")))
-	p.samples = 0 // All days are imported again.
-	p.writeHistory()
+	p.writeNoise(2)
+	p.wantNoise(2)
 }
 
 func upgrade(p *production) {

@@ -101,12 +101,15 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 
 func TestStatus(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
-	f.expect("status -o table", 0,
-		`HEALTHY   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
+	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE   VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
 a     control  alive   v1       a:1           2      1    0    1.5 GiB  -3ms
-b     worker   silent           b:1           1      0    7          -  -`, "GET /health", "GET /cluster")
+b     worker   silent           b:1           1      0    7          -  -`
+	if _, out, _ := f.run("status", "-o", "table"); strings.TrimSpace(out) != want {
+		t.Errorf("got\n%s\nwant\n%s", out, want)
+	}
+	f.expect("status", 1, "no recent report of b", "GET /health", "GET /cluster")
 	f.expect("node ls -o csv", 0, `node,role,state,version,address,copies,leads,lag,disk_free,clock
 a,control,alive,v1,a:1,2,1,0,1610612736,-3
 b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
@@ -129,8 +132,8 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 func TestStatusShowsSealedFiles(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /health": `{"status":"healthy"}`,
-		"GET /cluster": `{"nodes":[{"id":"a","sealed":{"files":2,"bytes":4096,"scrubbed_bytes":1024,
-			"seal_backlog_bytes":2048,"erase_backlog_bytes":3072}},{"id":"b"}]}`,
+		"GET /cluster": `{"nodes":[{"id":"a","version":"v1","sealed":{"files":2,"bytes":4096,"scrubbed_bytes":1024,
+			"seal_backlog_bytes":2048,"erase_backlog_bytes":3072}},{"id":"b","version":"v1"}]}`,
 	}}
 	want := `
 
@@ -155,7 +158,7 @@ func TestStatusCoversAllNodes(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /health": `{"status":"healthy","node_id":"a"}`,
 		"GET /cluster": `{"nodes":[{"id":"a","problems":{"disk_full":"outdated"}},
-			{"id":"b","problems":{"rules_failing":"rules fail"}}]}`,
+			{"id":"b","version":"v1","problems":{"rules_failing":"rules fail"}}]}`,
 	}}
 	code, out, _ := f.run("status", "-o", "table")
 	if code != 1 || !strings.HasPrefix(out, "DEGRADED") ||
