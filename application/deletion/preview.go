@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -75,11 +76,12 @@ func (s *Service) preview(
 			return err
 		}
 		count, err := s.countSamples(ctx, one, span)
-		if err != nil && !isNotFound(err) { // The metric may have been deleted meanwhile.
+		isDamaged := fault.KindOf(err) == fault.Corrupt   // Deleting those days is the remedy.
+		if err != nil && !isDamaged && !isNotFound(err) { // The metric may have been deleted meanwhile.
 			return err
 		}
 		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: count})
-		p.Exact = p.Exact && !series.Truncated && archived.Omitted() == nil
+		p.Exact = p.Exact && !isDamaged && !series.Truncated && archived.Omitted() == nil
 	}
 	return nil
 }

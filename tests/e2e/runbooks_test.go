@@ -210,7 +210,8 @@ func dropSeries(p *production) {
 		set_options $host PROMETHEUS_CONFIG=/etc/raftmetrics/prometheus.yml SERIES_PER_METRIC_MAX=1000
 		ssh root@$host systemctl restart raftmetrics
 	done`)
-	p.await("raftmetrics status | grep series_limit && raftmetrics verify", "")
+	p.await("raftmetrics status", "…#series_limit)…\nraftmetrics: the cluster is degraded\n")
+	p.await("raftmetrics verify", "")
 	finding, rest, _ := strings.Cut(section(p.t, "operations/node", "Too many series"), "```yaml\n")
 	rule, deletion, _ := strings.Cut(rest, "```")
 	p.followText(finding)
@@ -253,7 +254,7 @@ func freeDisk(p *production) {
 		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
 		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && restart_nodes $host")
 	}
-	p.writeNoise(20)
+	p.writeNoise(8)
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.

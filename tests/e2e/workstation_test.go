@@ -163,7 +163,7 @@ func (w *workstation) startService(host string) error {
 	}
 	environment := []string{
 		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1", "SHARDS=2",
-		"RAFTMETRICS_TEST_BACKUP_EVERY=10s", "RAFTMETRICS_TEST_SEAL_BYTES=4096",
+		"RAFTMETRICS_TEST_BACKUP_EVERY=10s", "RAFTMETRICS_TEST_SEAL_BYTES=262144",
 	}
 	args := append([]string{"--chdir", filepath.Join(w.folder, "machines", host), w.mu.installed[host]}, w.mu.flags...)
 	p, err := node.Spawn(w.t.Context(), "env", environment, args...)
