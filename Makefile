@@ -68,7 +68,7 @@ TEST = $(GO) test -vet=off $(if $(shell command -v mold),-ldflags=-extldflags=-f
 PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
 	$(patsubst $(MODULE)%,.%,$(shell $(GO) list -find ./...))
 SHORT = $(TEST) -short -parallel 4 -timeout 30m
-OWN_TARGET = ./tests/differential ./tests/discovery ./tests/faults
+OWN_TARGET = ./tests/collector ./tests/differential ./tests/discovery ./tests/faults
 
 # make test has five minutes on two cores, so it leaves three things to .ci/run:
 # - In COSTLY, whose tests start nodes or write shard files, all but the golden files and the guarantees' tests, which
@@ -126,6 +126,13 @@ test-levels: # the storage contract at the format levels that make test omits
 test-discovery: bin/prometheus
 	$(TEST) -count=1 -timeout 30m ./tests/discovery -prometheus $(CURDIR)/bin/prometheus
 
+bin/otelcol: $(wildcard tests/collector/otelcol/*)
+	$(GO) build -C tests/collector/otelcol -ldflags '-s -w' -o $(CURDIR)/$@ .
+
+.PHONY: test-collector
+test-collector: bin/otelcol # run deploy/otel-collector.yml in two real OpenTelemetry Collectors
+	$(TEST) -count=1 ./tests/collector -collector $(CURDIR)/bin/otelcol
+
 .PHONY: test-large
 test-large: # run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -timeout 30m -v ./adapters/storage/duckdb -run '^Test(Churn|ReplacedSeries)$$' -churn 100000
@@ -168,7 +175,7 @@ test-prometheus: bin/prometheus # compare real nodes with Prometheus under rando
 .PHONY: soak-sending bench-sending
 soak-sending: bin/prometheus # send remote write for 30 minutes of kills, a replacement and an outage; SOAK passes flags
 	$(DIFFERENTIAL) -timeout 0 -run SendingUnderFaults -send-for 30m $(SOAK)
-bench-sending: bin/prometheus # measure what sending remote write costs, beside Prometheus, in 8 minutes
+bench-sending: bin/prometheus # measure what sending remote write costs, beside Prometheus, in 10 minutes
 	$(DIFFERENTIAL) -timeout 0 -run '^$$' -bench Sending -benchtime 1x $(BENCH)
 
 .PHONY: soak soak-model soak-prometheus

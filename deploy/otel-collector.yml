@@ -1,14 +1,28 @@
-# Has an OpenTelemetry Collector send metrics to RaftMetrics. Copy what is not there yet into its configuration. Any node takes
-# the metrics; behind a load balancer all of them do.
+# An OpenTelemetry Collector that sends the metrics of its host, and of the programs on it, to RaftMetrics. Run one on
+# each host:
+#
+#   HOSTNAME=$(hostname) otelcol --config otel-collector.yml
+#
+# Under systemd, add Environment=HOSTNAME=%H to the service. Older Collectors call host_metrics hostmetrics, and
+# otlp_http otlphttp.
 receivers:
   otlp:
     protocols: {http: {endpoint: localhost:4318}}
+  host_metrics:
+    scrapers: {cpu: {}, memory: {}, load: {}, disk: {}, filesystem: {}, network: {}}
 processors:
-  batch: {}
+  # Without the label instance, all hosts would write the same series. A program that has its own ID keeps it, and needs
+  # one if it runs twice on a host.
+  resource:
+    attributes:
+      - {key: service.instance.id, action: insert, value: "${env:HOSTNAME}"}
 exporters:
-  otlphttp/raftmetrics:
-    metrics_endpoint: http://localhost:8080/v1/metrics
+  otlp_http/raftmetrics:
+    endpoint: http://localhost:8080 # any node, or a load balancer
     headers: {Authorization: Bearer local-dev-token-123} # AUTH_TOKEN, or a token with the scope write
+    # An outage loses nothing until this many data points wait in memory. The default gives up after five minutes.
+    sending_queue: {sizer: items, queue_size: 1000000, batch: {}}
+    retry_on_failure: {max_elapsed_time: 0s}
 service:
   pipelines:
-    metrics: {receivers: [otlp], processors: [batch], exporters: [otlphttp/raftmetrics]}
+    metrics: {receivers: [otlp, host_metrics], processors: [resource], exporters: [otlp_http/raftmetrics]}

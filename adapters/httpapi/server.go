@@ -106,7 +106,7 @@ func New(config Config) (*Server, error) {
 	}
 	s.prometheus, err = prometheus.New(prometheus.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
-		Process: config.Process, Collided: observer.PointsCollided, Setup: config.Setup,
+		Process: config.Process, Collided: observer.PointsCollided, Setup: config.Setup, Logger: config.Logger,
 	})
 	if err != nil {
 		return nil, err
@@ -116,6 +116,9 @@ func New(config Config) (*Server, error) {
 	s.route()
 	return s, nil
 }
+
+// FindSharedSeries describes the OpenTelemetry senders that have recently shared their series, or returns "".
+func (s *Server) FindSharedSeries() string { return s.prometheus.FindSharedSeries() }
 
 // SetPorts connects the use cases, all of which are required. Call it once; the server may be serving already.
 func (s *Server) SetPorts(ports Ports) error {

@@ -150,7 +150,8 @@ func (w *Write) advice(worst *Task) string {
 	}
 	lacksID := func(i merge.Identity) bool { return i.ID.IsZero() }
 	ids := w.request.Identities
-	if w.request.Rule.Mode() > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
+	rule := w.request.Rule
+	if rule.KeepsValues() || rule.Mode() > merge.Append || (ids != nil && !slices.ContainsFunc(ids, lacksID)) {
 		return "send the same request to complete it, nothing is counted twice"
 	}
 	return "sending it again may count samples twice; an Idempotency-Key makes that safe"

@@ -80,6 +80,7 @@ type Decoder struct {
 	promoted   []label        // of the resource, sorted; attributes of a data point take precedence
 	fixed      []label        // identity and those of the scope, sorted; they take precedence over attributes
 	isDelta    bool           // the current metric
+	isGauge    bool           // likewise
 	stream     digest         // of the current metric with its scope and resource
 	id         metric.DeltaID // of the current data point, if it is a delta
 	start      int64          // of the current data point, in milliseconds
@@ -157,7 +158,7 @@ func (d *Decoder) Repaired() bool { return d.repaired }
 func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 	attributes := r.GetResource().GetAttributes()
 	d.setResource(attributes)
-	d.collisions.nextResource(attributes)
+	d.collisions.nextResource(attributes, d.identity)
 	d.first, d.end = math.MaxInt64, math.MinInt64
 	ofResource := digest(0).attributes(attributes)
 	inResource := d.mayBeRepaired(attributes)
@@ -174,6 +175,7 @@ func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 			}
 		}
 	}
+	d.collisions.endResource()
 	return d.addTargetInfo(attributes)
 }
 
@@ -268,6 +270,7 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 		return nil
 	}
 	name, err := d.metricName(about)
+	d.isGauge = about.Type == otlptranslator.MetricTypeGauge
 	d.isDelta = temporality == metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA
 	switch {
 	case err != nil:

@@ -145,8 +145,11 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 	if d.labelBytes > LabelBytesMax {
 		return ErrTooManyLabels
 	}
-	attributes = slices.Clone(attributes)
-	slices.SortStableFunc(attributes, func(a, b *common.KeyValue) int { return cmp.Compare(a.GetKey(), b.GetKey()) })
+	byKey := func(a, b *common.KeyValue) int { return cmp.Compare(a.GetKey(), b.GetKey()) }
+	if !slices.IsSortedFunc(attributes, byKey) {
+		attributes = slices.Clone(attributes)
+		slices.SortStableFunc(attributes, byKey)
+	}
 	d.labels = d.labels[:0]
 	for _, a := range attributes {
 		name, err := d.names.Build(a.GetKey())

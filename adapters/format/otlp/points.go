@@ -72,7 +72,11 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	if d.isDelta {
 		d.id = d.deltaID(p)
 	}
-	if replaced := d.collisions.add(name, d.labels, arrival{at, amountOf(p), d.points, d.isDelta}); replaced != 0 {
+	arrived := arrival{at: at, amount: amountOf(p), unit: d.points, isDelta: d.isDelta}
+	if !d.isGauge && d.start < at { // A sender that knows no start time repeats the timestamp.
+		arrived.start = p.GetStartTimeUnixNano()
+	}
+	if replaced := d.collisions.add(name, d.labels, arrived); replaced != 0 {
 		d.batch.SetUnit(replaced)
 		d.batch.Reject(kind, errReplaced)
 		d.batch.SetUnit(d.points)

@@ -3,6 +3,7 @@ package otlp_test
 import (
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -31,20 +32,22 @@ func TestCollisionsAreReported(t *testing.T) {
 	f := func(name string, collided, rejected int, resources ...string) {
 		t.Helper()
 		err := fx.decode(requestOf(resources...), true)
-		count, message := fx.decoder.Collisions()
+		count, message := fx.decoder.Collision().Points, fx.decoder.Collision().Metric
 		if err != nil || count != collided || fx.batch.RejectedUnits() != rejected ||
-			strings.Contains(message, "promote_resource_attributes") != (collided > 0) {
+			strings.HasPrefix(message, "m") != (collided > 0) {
 			t.Errorf("%s: %d collided and %d rejected (%q, %v), want %d and %d",
 				name, count, fx.batch.RejectedUnits(), message, err, collided, rejected)
 		}
 	}
 	f("at the same time", 2, 2, gauge("a", 1, 1), gauge("b", 1, 1), gauge("c", 1, 3))
-	f("at different times", 1, 0, gauge("a", 1, 1), gauge("b", 2, 2))
+	f("a restart with other attributes", 0, 0, gauge("a", 1, 1), gauge("b", 2, 2))
 	f("consecutive exports", 0, 0, gauge("a", 1, 1), gauge("a", 2, 2))
 	f("a retry", 0, 0, gauge("a", 1, 1), gauge("a", 1, 1))
 	f("indistinguishable senders", 1, 1, gauge("a", 1, 1), gauge("a", 1, 2))
 	const buckets = `"histogram":{"aggregationTemporality":2,"dataPoints":[{"count":1,"sum":1,"bucketCounts":[1]}]}`
 	f("a point of several samples", 1, 1, ofHost("a", buckets), ofHost("b", buckets))
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}})
+	f("turns within a request", 1, 0, gauge("a", 1, 1), gauge("b", 2, 2), gauge("a", 3, 1))
 	promoting := config.DefaultOTLPConfig
 	promoting.PromoteResourceAttributes = []string{"host.name"}
 	fx.decoder.Configure(otlp.Options{Translation: promoting})
@@ -71,7 +74,7 @@ func TestCollisionsAcrossRequestsAreReported(t *testing.T) {
 			if err := fx.decode(requestOf(ofHost(string(host), gauge)), true); err != nil {
 				t.Fatal(err)
 			}
-			if count, _ := fx.decoder.Collisions(); count > 0 {
+			if fx.decoder.Collision().Points > 0 {
 				reported = append(reported, request)
 			}
 		}
@@ -79,11 +82,45 @@ func TestCollisionsAcrossRequestsAreReported(t *testing.T) {
 			t.Errorf("%s: collisions in %q, want %q", name, got, want)
 		}
 	}
-	f("at the same times", "Xa1 Xb1 Xa2 Xb2 Xa3 Xa4", "Xa2 Xa3")
+	f("at the same times", "Xa1 Xb1 Xa2 Xb2 Xa3 Xa4", "Xa2 Xb2 Xa3")
+	f("two replace one", "Xa1 Xa2 Xb3 Xc3 Xb6 Xc6 Xb7", "Xb7")
 	f("three take turns", "Xa1 Xb2 Xc3 Xa4", "Xa4")
 	f("a restart with late requests", "Xa1 Xb3 Xa1 Xa2 Xb4 Xb20 Xa2 Xb21", "")
 	f("after the first has left", "Xa1 Xb20 Xc21 Xb22", "Xb22")
 	f("another caller", "Xa1 Yb2 Xa3", "")
+}
+
+func TestStartTimesTellSendersApartInAnyOrder(t *testing.T) {
+	t.Parallel()
+	const counter = `"sum":{"aggregationTemporality":2,"isMonotonic":true,`
+	random := rand.New(rand.NewPCG(1, 0))
+	// An export is its start time and its timestamp.
+	f := func(name, kind string, want bool, exports ...[2]int) {
+		t.Helper()
+		fx := newFixture(t)
+		fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}, Deltas: true})
+		got := false
+		for _, e := range exports {
+			var points []string
+			for _, route := range random.Perm(50) {
+				points = append(points, fmt.Sprintf(`{"asInt":1,"attributes":[{"key":"r","value":{"intValue":%d}}],`+
+					`"startTimeUnixNano":"%d000000000","timeUnixNano":"%d000000000"}`, route, e[0], e[1]))
+			}
+			data := kind + `"dataPoints":[` + strings.Join(points, ",") + `]}`
+			if err := fx.decode(requestOf(ofHost("a", data)), true); err != nil {
+				t.Fatal(err)
+			}
+			got = got || fx.decoder.Collision().Points > 0
+		}
+		if got != want {
+			t.Errorf("%s: collision=%v, want %v", name, got, want)
+		}
+	}
+	turns := [][2]int{{1, 60}, {2, 70}, {1, 120}}
+	f("two instances", counter, true, turns...)
+	f("deltas", strings.Replace(counter, "2", "1", 1), false, turns...)
+	f("gauges", `"gauge":{`, false, turns...)
+	f("a restart with a late request", counter, false, [][2]int{{1, 60}, {130, 190}, {1, 120}, {130, 250}}...)
 }
 
 func TestDeltasAreStoredAsTheyCome(t *testing.T) {

@@ -1,19 +1,23 @@
 package otlp
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
 
 const (
-	// sendersMax bounds the series that Senders remembers, and so its memory to about 3 MiB.
-	sendersMax = 50_000
-	// senderIdleMax is the pause after which a resource counts as replaced by another one that writes its series.
+	// sendersMax bounds the series that Senders remembers, and so its memory to about 13 MiB.
+	sendersMax = 50_000 * probesPerResource
+	// A sender counts as replaced by another one that writes its series after idleIntervals of its exports, and at the
+	// latest after senderIdleMax.
+	idleIntervals = 3
 	senderIdleMax = 10 * time.Minute
 )
 
-// Senders finds resources that take turns in one series, across requests. A resource that succeeds another, as after a
-// restart, is no collision. The zero value is ready, and it is safe for concurrent use.
+// Senders finds senders that take turns in one series. One that succeeds another, as after a restart, is no collision.
+// Only the times of data points count, so late requests change nothing. The zero value is ready, and it is safe for
+// concurrent use.
 type Senders struct {
 	mu struct {
 		sync.Mutex
@@ -21,29 +25,41 @@ type Senders struct {
 	}
 }
 
-// sender is the first resource of a series. Times are those of data points, in milliseconds.
+// sender is the first one of a series. Times are those of data points, in milliseconds.
 type sender struct {
-	attributes uint64
-	at         int64
-	otherAt    int64 // of the first data point of another resource since then, or 0
+	id          uint64
+	at          int64
+	otherAt     int64 // of the first data point of another sender since then, or 0
+	replacedAt  int64 // after which another sender takes its place
+	sharedUntil int64 // its next export if it has just taken turns with another sender, or 0
 }
 
-// alternates notes a data point, and reports whether another resource wrote its series since the previous one.
-func (s *Senders) alternates(series, attributes uint64, at int64) bool {
+// isShared notes a data point, and reports whether its sender takes turns with another one.
+func (s *Senders) isShared(series, id uint64, at int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.bySeries == nil || len(s.mu.bySeries) >= sendersMax {
 		s.mu.bySeries = map[uint64]sender{}
 	}
 	first, known := s.mu.bySeries[series]
-	isFirst := first.attributes == attributes
+	isFirst := first.id == id
+	next := sender{id: id, at: at, replacedAt: at + senderIdleMax.Milliseconds()}
 	switch {
-	case !known || at-first.at > senderIdleMax.Milliseconds() || (isFirst && at > first.at):
-		s.mu.bySeries[series] = sender{attributes: attributes, at: at}
-		return isFirst && first.otherAt != 0 && at >= first.otherAt
-	case !isFirst && first.otherAt == 0 && at >= first.at:
-		first.otherAt = at
+	case !known || (!isFirst && at > first.replacedAt):
+		s.mu.bySeries[series] = next
+	case isFirst && at > first.at:
+		interval := at - first.at
+		next.replacedAt = min(next.replacedAt, at+idleIntervals*interval)
+		tookTurns := first.otherAt != 0 && at >= first.otherAt
+		if tookTurns {
+			next.sharedUntil = at + interval
+		}
+		s.mu.bySeries[series] = next
+		return tookTurns
+	case !isFirst && at >= first.at:
+		first.otherAt = cmp.Or(first.otherAt, at)
 		s.mu.bySeries[series] = first
+		return at < first.sharedUntil
 	}
 	return false
 }

@@ -76,9 +76,9 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 	if w.otlp.Repaired() {
 		messages = append(messages, `text that is not valid UTF-8 was stored with "?" in place of each invalid byte`)
 	}
-	if count, message := w.otlp.Collisions(); count > 0 {
-		a.config.Collided(count)
-		messages = append(messages, message)
+	if collision := w.otlp.Collision(); collision.Points > 0 {
+		a.noteCollision(collision)
+		messages = append(messages, collision.String())
 	}
 	return otlp.Response(w.batch.RejectedUnits(), strings.Join(messages, ". "), asJSON), nil
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
@@ -35,6 +37,7 @@ type Config struct {
 	Setup    *promconfig.Source // may be nil
 	PromQL   promql.Options
 	Process  Process
+	Logger   zerolog.Logger
 }
 
 // Ports are the use cases behind the API.
@@ -62,6 +65,7 @@ type API struct {
 	writes sync.Pool // of *write
 
 	senders otlp.Senders
+	shared  sharedSeries
 }
 
 // New returns an API without ports.
@@ -71,6 +75,7 @@ func New(config Config) (*API, error) {
 		return nil, err
 	}
 	a := &API{config: config}
+	a.shared.lastAt = map[string]time.Time{}
 	a.writes.New = func() any { return newWrite(known) }
 	return a, nil
 }
