@@ -110,7 +110,7 @@ func (m *member) buildMonitoring() (err error) {
 	engine := m.newRuleEngine(setup, workload.Rules)
 	mon.evaluator = rules.New(rules.Config{
 		Node: n.self().ID().String(), Registry: n.registry, Engine: engine, Shards: m.view.State().Blueprint().Shards,
-		Ownership: m.owners, Recorder: m.outgoing(m.ownRecorder()), Deleter: m.writer,
+		Ownership: m.owners, Recorder: m.outgoingResults(m.ownRecorder()), Deleter: m.writer,
 		Queries: m.queries.For(workload.State), Notifier: mon.feed,
 		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
 	})

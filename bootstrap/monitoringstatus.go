@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
@@ -99,6 +100,7 @@ func (l localStatus) Status() ownership.Status {
 		Rejected: n.reloader.IsRejected(monitoring.OptionPrometheus) ||
 			n.reloader.IsRejected(monitoring.OptionTemplate),
 	}
+	maps.Copy(s.Settings, monitoring.SentLabelSettings(l.monitor.destinations.ExternalLabels()))
 	s.FailingIntegrations = l.monitor.routing.FailingIntegrations()
 	s.InFlight = l.monitor.notifying.inFlight.IDs()
 	s.RouterFailover = true

@@ -51,6 +51,8 @@ func (n *Node) checks() []health.Check {
 		{Code: "ranges_too_short", Informational: true, Find: n.ofMember((*member).findShortRanges)},
 		{Code: "remote_write_behind", Find: n.inspect((*monitoring.Inspector).SendingBehind)},
 		{Code: "remote_write_lost", Find: n.inspect((*monitoring.Inspector).SendingLoses)},
+		{Code: "external_labels_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).SentLabelsDiffer)},
+		{Code: "otlp_series_shared", Informational: true, Find: n.server.FindSharedSeries},
 		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).TargetsDown,
 		)},

@@ -67,3 +67,10 @@ func (m *member) senderID() string { return remotewrite.SenderID(m.view.State().
 func (m *member) outgoing(next inbound.Recorder) inbound.Recorder {
 	return sending.Recorder{Next: next, Features: m.view}
 }
+
+// outgoingResults is outgoing for the results of rules.
+func (m *member) outgoingResults(next inbound.Recorder) inbound.Recorder {
+	return sending.Recorder{
+		Next: next, Features: m.view, RestoredAt: m.view.State().Blueprint().RestoredAt, Clock: m.clock,
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/secrets"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -15,7 +16,8 @@ import (
 const secret = "<secret>"
 
 // Redacted returns the configuration in use as YAML. Besides the fields that Prometheus hides, it hides the values of
-// HTTP headers, and the secrets that targets hide in URLs, parameters and labels.
+// HTTP headers, all but the host of a destination's URL, and the secrets that targets hide in URLs, parameters and
+// labels.
 func (s *Setup) Redacted() (string, error) {
 	c := *s.Config
 	c.Runtime, c.StorageConfig = config.RuntimeConfig{}, config.StorageConfig{} // their defaults have no effect here
@@ -78,6 +80,8 @@ func redactString(text, parent, field string) string {
 	switch {
 	case strings.HasSuffix(parent, "params"):
 		label = model.ParamLabelPrefix + field
+	case parent == "remote_write" && field == "url":
+		return secrets.HideURL(text)
 	case parent == "sigv4" && field == "access_key":
 		return secret
 	case field == "targets", field == "server":

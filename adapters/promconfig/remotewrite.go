@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"go.yaml.in/yaml/v2"
 
+	"github.com/raftmetrics/raftmetrics/adapters/notifier/secrets"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 
@@ -42,7 +43,7 @@ func (r *reader) destinations(section *node) (entries []*config.RemoteWriteConfi
 			err = fmt.Errorf("another entry has the name %q", entry.Name)
 		}
 		if err != nil {
-			reason := target.ErrorText(err.Error())
+			reason := secrets.HideURLs(target.ErrorText(err.Error()))
 			invalid = errors.Join(invalid, fmt.Errorf("remote_write, line %d: %s", n.Line, reason))
 			continue
 		}
@@ -67,8 +68,19 @@ func (r *reader) destination(n *node) (*config.RemoteWriteConfig, error) {
 		return nil, errors.New("url must begin with http:// or https:// and a host")
 	}
 	entry.SetDirectory(r.dir)
+	if !setsRetryOn429(n) {
+		entry.QueueConfig.RetryOnRateLimit = true // With Prometheus' default, a rate limit would discard a backlog.
+	}
 	r.skipQueueSettings(n, entry)
 	return entry, entry.Validate(r.setup.Config.GlobalConfig.MetricNameValidationScheme)
+}
+
+// setsRetryOn429 reports whether an entry has that setting, which may come from a merge key.
+func setsRetryOn429(n *node) bool {
+	var entry struct {
+		Queue map[string]any `yaml:"queue_config"`
+	}
+	return n.Decode(&entry) == nil && entry.Queue["retry_on_http_429"] != nil
 }
 
 // skipQueueSettings reports the settings of Prometheus' queue that have no effect here.
@@ -83,7 +95,6 @@ func (r *reader) skipQueueSettings(n *node, entry *config.RemoteWriteConfig) {
 		{queue, "capacity", "the backlog is on disk, up to REMOTE_WRITE_BACKLOG_LIMIT", false},
 		{queue, "min_shards", concurrency, false},
 		{queue, "max_shards", concurrency, false},
-		{queue, "retry_on_http_429", "status 429 is always retried", entry.QueueConfig.RetryOnRateLimit},
 		{n, "failed_request_logging", "the log has the responses to rejected requests", !entry.FailedRequestLogging},
 		{n, "convert_nhcb_to_classic", "histograms are sent as they are stored", !entry.ConvertNHCBToClassic},
 	} {

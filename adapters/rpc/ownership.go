@@ -76,7 +76,9 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 		m.Cut = append(m.Cut, id.String())
 	}
 	for _, f := range r.Failures {
-		m.Failures = append(m.Failures, &workerpb.ConfigFailure{Part: string(f.Part), Name: f.Name, Reason: f.Reason})
+		m.Failures = append(m.Failures, &workerpb.ConfigFailure{
+			Part: string(f.Part), Name: f.Name, Reason: f.Reason, Lost: encodeLoss(f.Lost),
+		})
 	}
 	return m
 }
@@ -106,8 +108,9 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 		r.Leads[shard.ID(id)] = term
 	}
 	for _, f := range m.GetFailures() {
-		failure := target.Failure{Part: target.Part(f.GetPart()), Name: f.GetName(), Reason: f.GetReason()}
-		r.Failures = append(r.Failures, failure)
+		r.Failures = append(r.Failures, target.Failure{
+			Part: target.Part(f.GetPart()), Name: f.GetName(), Reason: f.GetReason(), Lost: decodeLoss(f.GetLost()),
+		})
 	}
 	for _, id := range m.GetCorruptShards() {
 		r.Corrupt = append(r.Corrupt, shard.ID(id))

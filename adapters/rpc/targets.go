@@ -50,6 +50,7 @@ func encodeTargets(r target.Report) *workerpb.TargetsResponse {
 	for _, d := range r.Destinations {
 		m.Destinations = append(m.Destinations, &workerpb.Destination{
 			Name: d.Name, Url: d.URL, Pending: d.Pending, LagNanos: int64(d.Lag), Error: d.Error, Loss: d.Loss,
+			Lost: encodeLoss(d.Lost),
 			Sent: d.Sent, Repeated: d.Repeated, Rejected: d.Rejected, Dropped: d.Dropped,
 		})
 	}
@@ -77,9 +78,20 @@ func decodeTargets(m *workerpb.TargetsResponse) target.Report {
 	for _, d := range m.GetDestinations() {
 		r.Destinations = append(r.Destinations, target.Destination{
 			Name: d.GetName(), URL: d.GetUrl(), Pending: d.GetPending(), Lag: time.Duration(d.GetLagNanos()),
-			Error: d.GetError(), Loss: d.GetLoss(),
+			Error: d.GetError(), Loss: d.GetLoss(), Lost: decodeLoss(d.GetLost()),
 			Sent: d.GetSent(), Repeated: d.GetRepeated(), Rejected: d.GetRejected(), Dropped: d.GetDropped(),
 		})
 	}
 	return r
+}
+
+func encodeLoss(l target.Loss) *workerpb.SendingLoss {
+	if l.Samples == 0 {
+		return nil
+	}
+	return &workerpb.SendingLoss{Samples: l.Samples, FromMillis: l.From, ToMillis: l.To}
+}
+
+func decodeLoss(m *workerpb.SendingLoss) target.Loss {
+	return target.Loss{Samples: m.GetSamples(), From: m.GetFromMillis(), To: m.GetToMillis()}
 }

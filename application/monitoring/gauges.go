@@ -27,7 +27,8 @@ func (i *Inspector) UnassignedTasks() (tasks float64) {
 
 // SettingsDiffer returns 1 if the live nodes that report their options disagree on one of them, and 0 otherwise.
 func (i *Inspector) SettingsDiffer() float64 {
-	if health.SettingsDiffer(i.settings(), OptionPrometheus) == "" && i.ReceiversDiffer() == "" {
+	if health.SettingsDiffer(i.settings(), OptionPrometheus) == "" && i.ReceiversDiffer() == "" &&
+		i.SentLabelsDiffer() == "" {
 		return 0
 	}
 	return 1

@@ -19,14 +19,23 @@ func (i *Inspector) SendingLoses() string { return i.describeSending(target.Part
 
 func (i *Inspector) describeSending(part target.Part) string {
 	var reports []target.NodeFailures
+	lost := map[string]target.Loss{} // by destination
 	for _, r := range i.Owners.View().Live {
-		reports = append(reports, target.NodeFailures{Node: r.Node.String(), Failures: r.Failures})
+		report := target.NodeFailures{Node: r.Node.String()}
+		for _, f := range r.Failures {
+			if f.Part == part {
+				lost[f.Name] = lost[f.Name].Plus(f.Lost)
+				f.Lost = target.Loss{} // so that equal reasons merge
+				report.Failures = append(report.Failures, f)
+			}
+		}
+		reports = append(reports, report)
 	}
 	var names, reasons []string
 	for _, f := range target.MergeFailures(reports) {
-		if f.Part == part && !slices.Contains(names, f.Name) {
+		if !slices.Contains(names, f.Name) {
 			names = append(names, f.Name)
-			reasons = append(reasons, f.String())
+			reasons = append(reasons, lost[f.Name].Describe(f.String()))
 		}
 	}
 	if more := len(reasons) - sendingShownMax; more > 0 {

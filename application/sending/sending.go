@@ -15,7 +15,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -26,21 +25,6 @@ const (
 	// requestTimeout bounds a proposal or a request to another node.
 	requestTimeout = 10 * time.Second
 )
-
-// Recorder marks the samples that it records as outgoing. It does so without a destination, too, since only the shard's
-// state machine knows at which write one begins.
-type Recorder struct {
-	Next     inbound.Recorder
-	Features outbound.Features
-}
-
-// Record implements inbound.Recorder.
-func (r Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	if r.Features.Enabled(cluster.Outbox) {
-		req.Rule = req.Rule.Outgoing()
-	}
-	return r.Next.Record(ctx, req)
-}
 
 // Machine is the part of apply.StateMachine that has the state of outboxes.
 type Machine interface {
@@ -117,6 +101,7 @@ func New(c Config) *Service {
 // Run sends until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
+	defer s.reportLosses(0)
 	defer tasks.Wait()
 	tasks.Go(func() { s.runUpkeep(ctx) })
 	var offered []uint64
@@ -133,6 +118,7 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		s.assign(ctx, destinations, &tasks)
 		s.enforceLimit()
+		s.reportLosses(lossReportedEvery)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -173,7 +159,7 @@ func (s *Service) assign(ctx context.Context, destinations []outbound.Destinatio
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.keepTotalsLocked(idsOf(destinations))
+	s.keepTotalsLocked(destinations)
 	for key, running := range s.mu.streams {
 		if !owned[key] {
 			running.stop()

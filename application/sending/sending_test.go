@@ -12,10 +12,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/sending"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func unavailable() outbound.SendResult {
@@ -79,14 +82,14 @@ func TestRejectionIsReportedAndNotRetried(t *testing.T) {
 		}
 		w.store(5, 0, 1)
 		w.pass(14 * time.Minute)
-		w.want(2, "3 samples were rejected: 400")
+		w.want(2, "rejected: 400 {3 1 3}")
 		w.pass(2 * time.Minute)
 		w.want(2, "")
 	})
 }
 
 func TestRejectedRetryIsALossUnlessItMayBeStored(t *testing.T) {
-	for mayBeStored, failure := range map[bool]string{false: "3 samples were rejected", true: ""} {
+	for mayBeStored, failure := range map[bool]string{false: "rejected: 400 {3 1 3}", true: ""} {
 		inWorld(t, func(w *world) {
 			results := []outbound.SendResult{
 				{Err: errors.New("first"), Retry: true, MayBeStored: mayBeStored},
@@ -137,7 +140,7 @@ func TestGapWaitsForANodeAndIsThenReported(t *testing.T) {
 		w.pass(4 * time.Minute)
 		w.want(1000, "on no node that responds")
 		w.pass(2 * time.Minute)
-		w.want(1002, "2000 samples were dropped: shard 0 after 1970-01-01T00:00:01Z until 1970-01-01T00:00:03Z")
+		w.want(1002, "backlog any more {2000 1000 3001}")
 	})
 }
 
@@ -160,7 +163,7 @@ func TestBacklogIsBounded(t *testing.T) {
 		w.Unlock()
 		dropped := w.nodes[0].service.Status()[0].Dropped
 		w.Lock()
-		w.want(int(w.state.End-dropped), "samples were dropped")
+		w.want(int(w.state.End-dropped), fmt.Sprintf("backlog any more {%d ", dropped))
 	})
 }
 
@@ -180,9 +183,10 @@ func TestCursorIsRemovedOnlyWithProof(t *testing.T) {
 		w.isUnknown = false
 		f(50*time.Second, 1)
 		f(30*time.Second, 0)
-		if len(w.logged) != 1 || !strings.HasPrefix(w.logged[0], "5 samples were dropped") {
+		if len(w.logged) != 1 || !strings.HasPrefix(w.logged[0], "up to 5 samples") {
 			w.t.Errorf("the log has %q, want the discarded backlog", w.logged)
 		}
+		w.want(0, "") // It was not behind.
 		w.level--
 		w.isConfigured = true
 		f(time.Minute, 0)
@@ -199,4 +203,93 @@ func TestWritesAreOutgoingFromTheirLevelOn(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+func TestResultsBeforeARestoreAreNotOutgoing(t *testing.T) {
+	now := states.Clock{}.Now()
+	f := func(restored, evaluated time.Duration, want write.Rule) {
+		t.Helper()
+		series, _ := metric.ParseSeriesKey("m")
+		o, _ := metric.NewObservationAt(series, metric.Timestamp(now.Add(evaluated).UnixMicro()), 1)
+		results := []metric.Observation{o}
+		next := inboundmock.NewMockRecorder(gomock.NewController(t))
+		next.EXPECT().Record(gomock.Any(), inbound.RecordRequest{Observations: results, Rule: want})
+		r := sending.Recorder{
+			Next: next, Features: cluster.Outbox.Level(), Clock: states.Clock{},
+			RestoredAt: metric.Timestamp(now.Add(restored).UnixMicro()),
+		}
+		request := inbound.RecordRequest{Observations: results, Rule: write.KeepValues}
+		if _, err := r.Record(t.Context(), request); err != nil {
+			t.Error(err)
+		}
+	}
+	f(-time.Minute, -time.Hour, write.KeepValues)
+	f(-time.Hour, -time.Minute, write.KeepValues.Outgoing())
+	f(time.Hour, 0, write.KeepValues.Outgoing())
+}
+
+func TestBlockedDestinationIsReportedAtOnce(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.respond = unavailable
+		w.store(5, 0, 1)
+		w.pass(5 * time.Second)
+		w.want(0, "")
+		w.respond = func() outbound.SendResult {
+			return outbound.SendResult{Err: errors.New("401"), Retry: true, IsBlocked: true}
+		}
+		w.pass(2 * time.Second)
+		w.want(0, "the backlog is kept: 401")
+		w.respond = nil
+		w.pass(2 * time.Second)
+		w.want(5, "")
+	})
+}
+
+func TestSmallerRequestSizeAppliesToAClaim(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.store(10, 0, 1)
+		w.state.Cursors = []outbox.Cursor{{Destination: 1, Claimed: 10, RequestSamples: 5}}
+		w.received = []int64{1, 2, 3, 4, 5} // the first request of the claim
+		w.pass(5 * time.Second)
+		w.want(10, "")
+		if w.largest != 3 {
+			w.t.Errorf("the largest request has %d samples, want 3", w.largest)
+		}
+	})
+}
+
+func TestLossIsReportedWhole(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.respond = func() outbound.SendResult { return outbound.SendResult{Err: errors.New("400"), Rejected: 3} }
+		for range 25 {
+			w.store(6, 0, 1)
+			w.pass(time.Second)
+		}
+		w.pass(15 * time.Second)
+		w.want(0, "{150 1 150}")
+		total := 0
+		for _, line := range w.logged {
+			var samples int
+			_, _ = fmt.Sscanf(line, "up to %d", &samples)
+			total += samples
+		}
+		if total != 150 || len(w.logged) > 4 {
+			w.t.Errorf("the log has %q, want few lines that add up to 150", w.logged)
+		}
+	})
+}
+
+func TestDiscardedBacklogIsALoss(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.respond = unavailable
+		w.store(5, 0, 1)
+		w.logTime = time.Minute
+		w.isConfigured = false
+		w.pass(20 * time.Second)
+		w.store(7, 0, 1) // These were never meant for it.
+		w.pass(15 * time.Minute)
+		w.want(0, "central: dropped: the entry was removed, or has another name or URL {5 1 ")
+		w.pass(2 * time.Minute)
+		w.want(0, "")
+	})
 }

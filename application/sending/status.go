@@ -3,6 +3,8 @@ package sending
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -14,36 +16,17 @@ import (
 const (
 	// behindAfter is the lag from which a destination is a problem.
 	behindAfter = time.Minute
-	// lossShownFor is how long rejected or dropped samples are a problem.
-	lossShownFor = 15 * time.Minute
-	// lossReportedEvery limits how often the log and the other nodes hear of a further loss.
-	lossReportedEvery = 10 * time.Second
 
-	droppedFormat = "%d samples were dropped: %s"
-	overflowing   = "samples are dropped: the backlog has reached REMOTE_WRITE_BACKLOG_LIMIT, or the disk is full"
-	levelTooLow   = "sending needs format level 7; once all nodes run this version, send POST /cluster/upgrade"
+	overflowing = "samples are dropped: the backlog has reached REMOTE_WRITE_BACKLOG_LIMIT, or the disk is full"
+	levelTooLow = "sending needs format level 7; once all nodes run this version, send POST /cluster/upgrade"
 )
 
 // progress is the status of a stream. It is zero while the stream waits for more samples.
 type progress struct {
-	backlog outbox.Range
-	since   *time.Duration // the monotonic time at which its oldest sample was stored
-	err     error
-}
-
-// totals is what this node has done for a destination.
-type totals struct {
-	target.Destination
-	lostAt time.Duration // when Loss was set
-}
-
-// keepTotalsLocked leaves the service with totals for exactly these destinations.
-func (s *Service) keepTotalsLocked(ids []uint64) {
-	kept := make(map[uint64]*totals, len(ids))
-	for _, id := range ids {
-		kept[id] = cmp.Or(s.mu.totals[id], &totals{})
-	}
-	s.mu.totals = kept
+	backlog   outbox.Range
+	since     *time.Duration // the monotonic time at which its oldest sample was stored
+	err       error
+	isBlocked bool // see outbound.SendResult
 }
 
 func (s *stream) note(change func(*progress)) {
@@ -53,62 +36,30 @@ func (s *stream) note(change func(*progress)) {
 }
 
 // noteError records why the stream retries. It lags from then on, even if it cannot tell the age of its samples.
-func (s *stream) noteError(err error) {
+func (s *stream) noteError(r outbound.SendResult) {
 	now := s.c.Clock.Monotonic()
 	s.note(func(p *progress) {
-		p.err = err
-		if err != nil && p.since == nil {
+		p.err = r.Err
+		p.isBlocked = r.IsBlocked
+		if r.Err != nil && p.since == nil {
 			p.since = &now
 		}
 	})
 }
 
-// countGap records a range that no node has. Unlike other losses, each one is logged.
-func (s *stream) countGap(lost outbox.Range, reason string) {
-	loss := fmt.Sprintf(droppedFormat, lost.Len(), reason)
-	s.c.Observer.SamplesNotSent(s.settings.Name, loss)
-	now := s.c.Clock.Monotonic()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.totals.Dropped += lost.Len()
-	s.totals.Loss = loss
-	s.totals.lostAt = now
-}
-
-// count records a final result.
-func (s *stream) count(r outbound.SendResult) {
-	loss := r.DropReason
-	if r.Dropped > 0 {
-		loss = fmt.Sprintf(droppedFormat, r.Dropped, r.DropReason)
-	}
-	if r.Err != nil && !r.MayBeDuplicate {
-		loss = fmt.Sprintf("%d samples were rejected: %v", r.Rejected, r.Err)
-	}
-	now := s.c.Clock.Monotonic()
-	s.mu.Lock()
-	t := s.totals
-	t.Sent += uint64(r.Sent)
-	t.Dropped += uint64(r.Dropped)
-	if r.MayBeDuplicate {
-		t.Repeated += uint64(r.Rejected)
-	} else {
-		t.Rejected += uint64(r.Rejected)
-	}
-	isNews := loss != "" && (t.Loss == "" || now-t.lostAt >= lossReportedEvery)
-	if isNews {
-		t.Loss = loss
-		t.lostAt = now
-	}
-	s.mu.Unlock()
-	if isNews {
-		s.c.Observer.SamplesNotSent(s.settings.Name, loss)
-	}
-}
-
-// Status returns, without blocking, the status of the destinations in this node's configuration.
+// Status returns, without blocking, the status of the destinations in this node's configuration, and of removed ones
+// with a recent loss.
 func (s *Service) Status() (all []target.Destination) {
 	for _, d := range s.c.Destinations.Current() {
 		all = append(all, s.statusOf(d))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(s.mu.totals)) {
+		t := s.mu.totals[id]
+		if t.Loss != "" && !slices.ContainsFunc(all, func(d target.Destination) bool { return d.Name == t.Name }) {
+			all = append(all, t.Destination)
+		}
 	}
 	return all
 }
@@ -119,9 +70,6 @@ func (s *Service) statusOf(d outbound.Destination) (status target.Destination) {
 	streams := make([]progress, len(s.c.Shards))
 	s.mu.Lock()
 	if t := s.mu.totals[settings.ID]; t != nil {
-		if now-t.lostAt > lossShownFor {
-			t.Loss = ""
-		}
 		status = t.Destination
 	}
 	for i, id := range s.c.Shards {
@@ -143,7 +91,8 @@ func (s *Service) statusOf(d outbound.Destination) (status target.Destination) {
 		if p.since != nil {
 			status.Lag = max(status.Lag, now-*p.since)
 		}
-		if p.err != nil && status.Error == "" {
+		if p.err != nil && (status.Error == "" || p.isBlocked) {
+			status.IsBlocked = p.isBlocked
 			status.Error = target.ErrorText(p.err.Error())
 		}
 	}
@@ -157,18 +106,22 @@ func (s *Service) statusOf(d outbound.Destination) (status target.Destination) {
 // is sent to all nodes.
 func (s *Service) Failures() (failures []target.Failure) {
 	for _, d := range s.Status() {
-		add := func(part target.Part, reason string) {
-			failures = append(failures, target.NewFailure(part, d.Name, "remote_write %s: %s", d.Name, reason))
+		failure := func(part target.Part, reason string) target.Failure {
+			return target.NewFailure(part, d.Name, "remote_write %s: %s", d.Name, reason)
 		}
-		if d.Error == levelTooLow {
-			add(target.PartRemoteWrite, d.Error)
-		}
-		if d.Lag >= behindAfter {
-			cause := cmp.Or(d.Error, "the backlog is being sent")
-			add(target.PartSendingLag, fmt.Sprintf("%d min behind: %s", d.Lag/time.Minute, cause))
+		switch {
+		case d.Error == levelTooLow:
+			failures = append(failures, failure(target.PartRemoteWrite, d.Error))
+		case d.Lag >= behindAfter:
+			reason := fmt.Sprintf("%d min behind: %s", d.Lag/time.Minute, cmp.Or(d.Error, "the backlog is being sent"))
+			failures = append(failures, failure(target.PartSendingLag, reason))
+		case d.IsBlocked:
+			failures = append(failures, failure(target.PartSendingLag, "the backlog is kept: "+d.Error))
 		}
 		if d.Loss != "" {
-			add(target.PartSendingLoss, d.Loss)
+			loss := failure(target.PartSendingLoss, d.Loss)
+			loss.Lost = d.Lost
+			failures = append(failures, loss)
 		}
 	}
 	return failures

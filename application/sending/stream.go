@@ -3,10 +3,12 @@ package sending
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
+	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -52,7 +54,7 @@ func (s *stream) run(ctx context.Context) {
 	}
 	for failures := 0; ctx.Err() == nil; {
 		hasMore, err := s.step(ctx)
-		s.noteError(err)
+		s.noteError(outbound.SendResult{Err: err})
 		if err != nil {
 			failures++
 			s.cursor = outbox.Cursor{}
@@ -145,25 +147,21 @@ func (s *stream) skip(ctx context.Context, lost outbox.Range, remaining []outbox
 	if err := s.store(ctx, s.cursor); err != nil {
 		return err
 	}
-	reason := ""
-	if s.cursor.DoneAt != 0 {
-		reason += " after " + formatTime(s.cursor.DoneAt)
-	}
 	if len(remaining) > 0 {
 		lost.Until = remaining[0].From
 	}
+	loss := target.Loss{Samples: lost.Len(), From: s.cursor.DoneAt, To: s.c.Clock.Now().UnixMilli()}
 	if samples, err := outbox.Samples(remaining); err == nil && len(samples) > 0 {
-		reason += " until " + formatTime(samples[0].At)
+		loss.To = samples[0].At
 	}
-	reason = fmt.Sprintf("shard %v%s is on no node's backlog any more", s.shard, reason)
-	s.countGap(lost, reason)
+	s.mu.Lock()
+	s.totals.drop(loss, "they are in no node's backlog any more")
+	s.mu.Unlock()
 	next := s.cursor
 	next.Done = lost.Until
 	next.Claimed = max(next.Claimed, next.Done)
 	return s.store(ctx, next)
 }
-
-func formatTime(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
 
 // sendBatch claims a batch, sends it, and stores that it is done.
 func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
@@ -181,12 +179,15 @@ func (s *stream) sendBatch(ctx context.Context, records []outbox.Record) error {
 	if err := s.store(ctx, next); err != nil {
 		return err
 	}
-	for _, request := range outbox.Requests(samples, int(next.RequestSamples)) {
-		result := s.deliver(ctx, s.destination.NewRequest(request), isRepeated)
-		if result.Retry {
-			return ctx.Err()
+	for _, claimed := range outbox.Requests(samples, int(next.RequestSamples)) {
+		// The size may have been lowered since the claim, because the receiver takes no request that is so large.
+		for request := range slices.Chunk(claimed, max(s.settings.RequestSamples, 1)) {
+			result := s.deliver(ctx, s.destination.NewRequest(request), isRepeated)
+			if result.Retry {
+				return ctx.Err()
+			}
+			s.count(request, result)
 		}
-		s.count(result)
 	}
 	next.Done = end
 	next.DoneAt = samples[len(samples)-1].At
@@ -198,12 +199,12 @@ func (s *stream) deliver(ctx context.Context, request outbound.SendRequest, mayB
 	for attempts := 1; ; attempts++ {
 		result := request.Send(ctx)
 		if !result.Retry {
-			s.noteError(nil)
+			s.noteError(outbound.SendResult{})
 			result.MayBeDuplicate = result.MayBeDuplicate && mayBeStored
 			return result
 		}
 		mayBeStored = mayBeStored || result.MayBeStored
-		s.noteError(result.Err)
+		s.noteError(result)
 		if !pause(ctx, s.c.Timer, max(s.settings.Backoff.Delay(attempts), min(result.RetryAfter, retryAfterMax))) {
 			return result
 		}

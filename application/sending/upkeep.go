@@ -2,7 +2,6 @@ package sending
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
@@ -11,8 +10,6 @@ import (
 )
 
 const (
-	// removedAfter is how long no member must have a destination before its backlog is given up.
-	removedAfter = time.Minute
 	// refillPause follows a search for missing records that has left some missing.
 	refillPause = 10 * time.Second
 	// On a disk that is nearly full the outbox gives up one of shortDiskSteps parts at a time, down to shortDiskBytes,
@@ -54,7 +51,7 @@ func (s *Service) enforceLimit() {
 
 // runUpkeep does the maintenance that needs other nodes, until ctx ends.
 func (s *Service) runUpkeep(ctx context.Context) {
-	var unwanted map[ownership.Task]time.Duration
+	var unwanted map[ownership.Task]removal
 	refillAt := map[shard.ID]time.Duration{}
 	for pause(ctx, s.c.Beat, s.period()) {
 		unwanted = s.removeCursors(ctx, unwanted)
@@ -67,46 +64,6 @@ func (s *Service) runUpkeep(ctx context.Context) {
 				refillAt[id] = s.c.Clock.Monotonic() + refillPause
 			}
 		}
-	}
-}
-
-// removeCursors removes the cursors of destinations that no member has had for removedAfter, in the shards that this
-// node leads. It takes and returns since when each is unwanted.
-func (s *Service) removeCursors(
-	ctx context.Context, before map[ownership.Task]time.Duration,
-) map[ownership.Task]time.Duration {
-	unwanted := map[ownership.Task]time.Duration{}
-	now := s.c.Clock.Monotonic()
-	for _, id := range s.c.Shards {
-		for _, cursor := range s.c.Machine.Outbox(id).State.Cursors {
-			task := taskOf(cursor.Destination, id)
-			if !s.c.Owners.View().Removed(task) {
-				continue
-			}
-			since, found := before[task]
-			if !found {
-				since = now
-			}
-			unwanted[task] = since
-			if now-since < removedAfter || s.c.Owners.Leader(id) != s.c.Self {
-				continue
-			}
-			s.removeCursor(ctx, id, cursor)
-		}
-	}
-	return unwanted
-}
-
-// removeCursor removes a cursor, and logs the backlog that goes with it. No node knows the destination's name any more.
-func (s *Service) removeCursor(ctx context.Context, id shard.ID, cursor outbox.Cursor) {
-	end := s.c.Machine.Outbox(id).State.End
-	if err := s.move(ctx, id, outbox.Change{From: cursor}); err != nil {
-		s.c.Observer.TaskFailed(fmt.Sprintf("remove a destination of remote_write from shard %v", id), err)
-		return
-	}
-	if end > cursor.Done {
-		reason := fmt.Sprintf("shard %v kept them for an entry that was removed, or has another name or URL", id)
-		s.c.Observer.SamplesNotSent("(removed)", fmt.Sprintf(droppedFormat, end-cursor.Done, reason))
 	}
 }
 

@@ -30,16 +30,18 @@ type world struct {
 	sync.Mutex
 	outbound.Ownership
 	outbound.Proposer
-	t     *testing.T
-	nodes [2]*member
-	state outbox.State
-	level cluster.FormatLevel
+	t       *testing.T
+	nodes   [2]*member
+	state   outbox.State
+	level   cluster.FormatLevel
+	logTime time.Duration // of the shard; that of records is 0
 
 	owner, leader                   int
 	isConfigured, isUnknown, isFull bool
 	loseProposal                    func() (before, after bool)
 
 	respond  func() outbound.SendResult // before the destination looks at a request
+	largest  int                        // of the requests
 	received []int64
 	logged   []string
 }
@@ -145,7 +147,7 @@ func (m *member) Outbox(shard.ID) outbox.Page {
 	if m.hasMovedOn {
 		return outbox.Page{}
 	}
-	return outbox.Page{HasReplica: true, State: m.state}
+	return outbox.Page{HasReplica: true, State: m.state, LogTime: m.logTime}
 }
 
 func (w *world) View() *ownership.View {
@@ -183,6 +185,7 @@ func (r request) Send(context.Context) outbound.SendResult {
 	w, samples := r.to, r.samples
 	w.Lock()
 	defer w.Unlock()
+	w.largest = max(w.largest, len(samples))
 	if w.respond != nil {
 		if result := w.respond(); result.Err != nil {
 			return result

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -71,7 +72,13 @@ func (b *nodeBuilder) found(kept inherited) error {
 	if err != nil {
 		return err
 	}
-	if b.state, err = meta.DecodeState(membership.Founding); err != nil {
+	founded, err := meta.DecodeState(membership.Founding)
+	if err != nil {
+		return err
+	}
+	record := founded.Record()
+	record.Blueprint.RestoredAt = metric.Timestamp(time.Now().UnixMicro())
+	if b.state, err = cluster.Restore(record); err != nil {
 		return err
 	}
 	kept.retention.Size = 0 // This node has all shards, so the limit of one among many would expire what it restores.

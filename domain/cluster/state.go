@@ -78,6 +78,8 @@ type Blueprint struct {
 	ClusterID         string // 128 random bits in hexadecimal
 	Shards            shard.Map
 	ReplicationFactor int
+	// RestoredAt is when the cluster was made from a backup or by a recovery, or 0. Releases up to cb5d82e3 drop it.
+	RestoredAt metric.Timestamp
 }
 
 // State is the content of the meta group. Build it with NewState or Restore. A method that returns an error has changed

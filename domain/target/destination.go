@@ -13,7 +13,10 @@ type Destination struct {
 	Pending uint64        // samples in the backlog
 	Lag     time.Duration // for how long the oldest of them has waited
 	Error   string        // why sending is retried, or ""
-	Loss    string        // the last rejection or dropped range if it is recent, or ""
+	Loss    string        // the cause of the last loss if it is recent, or ""
+	Lost    Loss          // the total of that loss and of those that led up to it
+	// IsBlocked says that Error is about the URL or the credentials. Only the sending node knows it.
+	IsBlocked bool
 
 	// The numbers of samples since the node started.
 	Sent     uint64
@@ -36,6 +39,7 @@ func mergeDestinations(reports []Report) (all []Destination) {
 			sum.Lag = max(sum.Lag, d.Lag)
 			sum.Error = cmp.Or(sum.Error, d.Error)
 			sum.Loss = cmp.Or(sum.Loss, d.Loss)
+			sum.Lost = sum.Lost.Plus(d.Lost)
 			sum.Sent += d.Sent
 			sum.Repeated += d.Repeated
 			sum.Rejected += d.Rejected

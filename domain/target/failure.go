@@ -31,6 +31,7 @@ type Failure struct {
 	Part   Part
 	Name   string // of a job or rule group; empty for other parts
 	Reason string // names the job, Alertmanager or file; see ErrorText
+	Lost   Loss   // only for PartSendingLoss
 }
 
 // NewFailure returns a failure whose reason is safe to show.

@@ -68,6 +68,8 @@ type SendResult struct {
 	// Retry says that the request must be sent again, not before RetryAfter has passed. No counts are set then.
 	Retry      bool
 	RetryAfter time.Duration
+	// IsBlocked says that the retry is for the destination's URL or credentials, which an operator may have to fix.
+	IsBlocked bool
 	// MayBeStored says that the receiver may have stored samples of the attempt that must be retried.
 	MayBeStored bool
 	// MayBeDuplicate says that a receiver which already has the samples could have responded with Err.

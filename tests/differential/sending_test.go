@@ -179,7 +179,7 @@ func TestBadDestinationsAreNamed(t *testing.T) {
 	t.Cleanup(balancer.Close)
 	down, strict, working := writesink.Start(t), writesink.Start(t), writesink.Start(t)
 	down.Status.Store(http.StatusServiceUnavailable)
-	strict.Status.Store(http.StatusUnauthorized)
+	strict.Status.Store(http.StatusBadRequest)
 	var entries strings.Builder
 	for name, address := range map[string]string{
 		"direct": c.URL(), "balanced": balancer.URL, "down": down.URL, "strict": strict.URL, "working": working.URL,

@@ -39,7 +39,8 @@ func (w *world) failDestination() error {
 	if !w.isSending() || w.isFaulty(theDestination) {
 		return errSkip
 	}
-	w.sink.Status.Store(pick[int32](w, http.StatusServiceUnavailable, http.StatusTooManyRequests))
+	w.sink.Status.Store(pick[int32](w, http.StatusServiceUnavailable, http.StatusTooManyRequests,
+		http.StatusUnauthorized, http.StatusNotFound))
 	w.record(fault{part: theDestination, end: func() { w.sink.Status.Store(0) }})
 	return nil
 }

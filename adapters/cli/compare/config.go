@@ -26,7 +26,7 @@ var (
 		`(track_timestamps_staleness|.*_histograms.*|extra_scrape_metrics)=false`, `api_version=v[12]`,
 		`metric_name_validation_scheme=utf8`, `metric_name_escaping_scheme=allow-utf-8`,
 		`translation_strategy=UnderscoreEscapingWithSuffixes`, `label_name_.*underscore.*=true`,
-		`protobuf_message=prometheus\.WriteRequest`)
+		`protobuf_message=prometheus\.WriteRequest`, `retry_on_http_429=true`)
 	// pathSettings are compared by their file names, since the servers have their own directories.
 	pathSettings = anyOf(".*_file", "files")
 )

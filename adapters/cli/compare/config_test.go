@@ -81,8 +81,9 @@ func TestSettingsAreEqualHarmlessOrDifferent(t *testing.T) {
 }
 
 func TestRemoteWriteLacksPushedSamples(t *testing.T) {
-	both := shown{"config": "remote_write: [{url: 'http://a'}]"}
-	r := &round{theirs: serveSettings(t, both), ours: serveSettings(t, both)}
+	theirs := shown{"config": "remote_write: [{url: 'http://a/push'}]"}
+	ours := shown{"config": "remote_write: [{url: 'http://a/(hidden)', queue_config: {retry_on_http_429: true}}]"}
+	r := &round{theirs: serveSettings(t, theirs), ours: serveSettings(t, ours)}
 	err := r.compareConfigs(t.Context())
 	if err != nil || r.Unexpected() != 0 || !strings.Contains(fmt.Sprint(r.Differences), "push or import") {
 		t.Errorf("got %+v, %v, want a known difference", r.Differences, err)

@@ -86,7 +86,8 @@ func (a *API) targets(x *response.Exchange, r *http.Request, _ map[string]string
 	}
 	for _, d := range all.Destinations {
 		response.Destinations = append(response.Destinations, destinationJSON{
-			Name: d.Name, URL: d.URL, Lag: d.Lag.Seconds(), Pending: d.Pending, Error: d.Error, Loss: d.Loss,
+			Name: d.Name, URL: d.URL, Lag: d.Lag.Seconds(), Pending: d.Pending, Error: d.Error,
+			Loss: d.Lost.Describe(d.Loss),
 			Sent: d.Sent, Repeated: d.Repeated, Rejected: d.Rejected, Dropped: d.Dropped,
 		})
 	}

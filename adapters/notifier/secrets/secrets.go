@@ -1,4 +1,4 @@
-// Package secrets hides the credentials of a request in a receiver's response, which may echo them.
+// Package secrets hides the credentials of a request in its URL, and in a receiver's response, which may echo them.
 package secrets
 
 import (

@@ -9,8 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,12 +27,6 @@ var (
 	errRedirected = errors.New("the receiver redirects to a page that takes no samples; use the final URL")
 	errVersion1   = errors.New("the receiver confirms no samples, so it seems to lack protocol 2.0; " +
 		"remove protobuf_message")
-)
-
-// The protocol has no status for a repetition, so only the text of a rejection tells it from a loss.
-var (
-	repetitionText = regexp.MustCompile(`(?i)out.of.order|duplicate.(sample|timestamp)|409 Conflict`)
-	boundsText     = regexp.MustCompile(`(?i)out.of.bounds|too.old|too.far`)
 )
 
 // prepare builds the client. It is tried for each request until it succeeds, since a certificate may appear later.
@@ -56,7 +48,7 @@ func (d *destination) prepare(ctx context.Context) error {
 	writer, err := remote.NewWriteClient(d.settings.Name, &remote.ClientConfig{
 		URL: e.URL, Timeout: e.RemoteTimeout, HTTPClientConfig: e.HTTPClientConfig, Headers: headers,
 		SigV4Config: e.SigV4Config, AzureADConfig: e.AzureADConfig, GoogleIAMConfig: e.GoogleIAMConfig,
-		WriteProtoMsg: e.ProtobufMessage, RoundRobinDNS: e.RoundRobinDNS, RetryOnRateLimit: true,
+		WriteProtoMsg: e.ProtobufMessage, RoundRobinDNS: e.RoundRobinDNS,
 	})
 	if err != nil {
 		return fmt.Errorf("create the HTTP client: %w", err)
@@ -105,8 +97,9 @@ func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if err == nil {
 		*x = exchange{status: response.StatusCode, header: response.Header, request: cmp.Or(response.Request, r)}
-	} else if failure, is := errors.AsType[*net.OpError](err); is {
-		x.hasDialFailed = failure.Op == "dial"
+	} else {
+		failure, is := errors.AsType[*net.OpError](err)
+		*x = exchange{request: x.request, hasDialFailed: is && failure.Op == "dial"} // It may follow a redirect.
 	}
 	return response, err
 }
@@ -115,24 +108,20 @@ func (t recordingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (d *destination) post(ctx context.Context, body []byte, samples, attempt int) outbound.SendResult {
 	var x exchange
 	stats, err := d.client.Store(context.WithValue(ctx, exchangeKey{}, &x), body, attempt)
-	_, isRecoverable := errors.AsType[remote.RecoverableError](err)
 	written := min(stats.AllSamples(), samples)
 	switch {
 	case x.status == http.StatusConflict && x.header.Get(remotewrite.SenderHeader) == d.set.c.SenderID:
 		d.isSelf.Store(true)
 		return outbound.SendResult{Err: errSelf, Retry: true}
-	case isRecoverable:
-		return outbound.SendResult{
-			Err: d.redact(err, x.request), Retry: true, RetryAfter: retryAfter(x.header),
-			MayBeStored: !x.hasDialFailed && x.status != http.StatusTooManyRequests,
-		}
 	case x.request != nil && x.request.Method != http.MethodPost:
-		return outbound.SendResult{Err: errRedirected, Retry: true}
+		return outbound.SendResult{Err: errRedirected, Retry: true, IsBlocked: true}
 	case err != nil:
-		return outbound.SendResult{
-			Err: d.redact(err, x.request), Sent: written, Rejected: samples - written,
-			MayBeDuplicate: mayBeDuplicate(x.status, err.Error()),
+		result := d.failureOf(x, err)
+		if !result.Retry {
+			result.Sent = written
+			result.Rejected = samples - written
 		}
+		return result
 	case d.isVersion2() && !stats.Confirmed:
 		return outbound.SendResult{Err: errVersion1, Rejected: samples}
 	case d.isVersion2() && written < samples:
@@ -142,32 +131,11 @@ func (d *destination) post(ctx context.Context, body []byte, samples, attempt in
 	return outbound.SendResult{Sent: samples}
 }
 
-// mayBeDuplicate reports whether a rejection is one that receivers give for samples that they already have.
-func mayBeDuplicate(status int, text string) bool {
-	return (status == http.StatusBadRequest || status == http.StatusConflict) &&
-		repetitionText.MatchString(text) && !boundsText.MatchString(text)
-}
-
-// retryAfter returns the pause that a response asks for, or 0. A date counts from the receiver's own clock.
-func retryAfter(header http.Header) time.Duration {
-	text := header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	if now, err := http.ParseTime(header.Get("Date")); err == nil {
-		return until.Sub(now)
-	}
-	return time.Until(until)
-}
-
 // redact returns an error without the destination's secrets, which a response may echo. sent may be nil.
 func (d *destination) redact(err error, sent *http.Request) error {
 	var hidden secrets.Set
 	hidden.AddURL(d.entry.URL.URL)
+	hidden.AddCandidates(d.entry.URL.EscapedPath(), d.entry.URL.RawQuery) // Their parts may be too short.
 	for _, value := range d.entry.Headers {
 		hidden.AddCandidates(value)
 	}
@@ -187,6 +155,6 @@ func (d *destination) redact(err error, sent *http.Request) error {
 			}
 		}
 	}
-	line := strings.Join(strings.Fields(hidden.Hide(err.Error())), " ")
+	line := strings.Join(strings.Fields(hidden.Hide(secrets.HideURLs(err.Error()))), " ")
 	return errors.New(target.ErrorText(line))
 }

@@ -82,9 +82,7 @@ func (r *request) Send(ctx context.Context) (result outbound.SendResult) {
 	}
 	result.Dropped = r.dropped
 	result.DropReason = r.dropReason
-	if result.Err == nil {
-		r.to.announce(ctx, r.families)
-	}
+	r.to.announce(ctx, r.families) // also after a rejection, which is often partial
 	return result
 }
 

@@ -3,6 +3,7 @@ package destinations
 import (
 	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -77,10 +78,16 @@ func TestResponses(t *testing.T) {
 	f("", 429, http.Header{"Retry-After": {"7"}}, outbound.SendResult{Retry: true, RetryAfter: 7 * time.Second})
 	f("", 503, http.Header{"Retry-After": {"Mon, 01 Jan 2001 00:01:00 GMT"}, "Date": {"Mon, 01 Jan 2001 00:00:00 GMT"}},
 		outbound.SendResult{Retry: true, RetryAfter: time.Minute, MayBeStored: true})
-	f("", 302, http.Header{"Location": {"/login"}}, outbound.SendResult{Retry: true})
+	f("", 302, http.Header{"Location": {"/login"}}, outbound.SendResult{Retry: true, IsBlocked: true})
 	f("", 400, nil, outbound.SendResult{Rejected: 2})
 	f("", 409, nil, outbound.SendResult{Rejected: 2, MayBeDuplicate: true})
-	f("", 401, nil, outbound.SendResult{Rejected: 2})
+	for _, status := range []int{401, 403, 404} {
+		f("", status, nil, outbound.SendResult{Retry: true, IsBlocked: true})
+	}
+	f("", 413, nil, outbound.SendResult{Rejected: 2})
+	f(", queue_config: {min_backoff: 1s}", 429, nil, outbound.SendResult{Retry: true})
+	f(", queue_config: {retry_on_http_429: false}", 429, nil, outbound.SendResult{Rejected: 2})
+	f(", queue_config: {<<: {retry_on_http_429: no}}", 429, nil, outbound.SendResult{Rejected: 2})
 	f(version2, 204, nil, outbound.SendResult{Rejected: 2})
 	f(version2, 204, http.Header{written: {"2"}}, outbound.SendResult{Sent: 2})
 	f(version2, 400, http.Header{written: {"1"}}, outbound.SendResult{Sent: 1, Rejected: 1})
@@ -105,6 +112,48 @@ func TestRepetitionsAreToldFromLosses(t *testing.T) {
 		if got.MayBeDuplicate != want {
 			t.Errorf("Send=%+v for %q, want MayBeDuplicate=%v", got, text, want)
 		}
+	}
+}
+
+func TestSeriesLimitsAreToldFromRateLimits(t *testing.T) {
+	for text, want := range map[string]meaning{
+		"exceeded the active series limit, set to 10000 (err-mimir-max-active-series)": rejected,
+		"tenant is above active series limit":                                          rejected,
+		"exceeded the ingestion rate limit (err-mimir-tenant-max-ingestion-rate)":      throttled,
+	} {
+		if got := responseOf(http.StatusTooManyRequests, errors.New(text)).meaning; got != want {
+			t.Errorf("%q means %v, want %v", text, got, want)
+		}
+	}
+}
+
+func TestShortSecretsOfAURLAreHidden(t *testing.T) {
+	echoing := writesink.Start(t)
+	echoing.Status.Store(http.StatusNotFound)
+	aborting := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
+	defer aborting.Close()
+	for _, base := range []string{echoing.URL, aborting.URL} {
+		d := use(t, newSet(t), strings.Replace(base, "//", "//zq1@", 1)+"/key/zq2?u=w&p=zq3#zq4", "")
+		if err := d.NewRequest(twoSamples).Send(t.Context()).Err; err == nil || strings.Contains(err.Error(), "zq") {
+			t.Errorf("the error is %v, want one without secrets", err)
+		}
+	}
+}
+
+func TestDroppedExternalLabelsAreNotCompared(t *testing.T) {
+	s := newSet(t)
+	err := s.c.Setup.Use([]byte(`global: {external_labels: {site: north, replica: a}}
+remote_write:
+- {name: all, url: "http://127.0.0.1:1"}
+- name: some
+  url: http://127.0.0.1:1
+  write_relabel_configs: [{source_labels: [job], regex: x, action: keep}, {regex: replica, action: labeldrop}]
+`), nil, nil)
+	const want = "map[all:map[replica:a site:north] some:map[site:north]]"
+	if got := fmt.Sprint(s.ExternalLabels()); err != nil || got != want {
+		t.Errorf("ExternalLabels=%s (%v), want %s", got, err, want)
 	}
 }
 
@@ -187,6 +236,12 @@ func TestKeysAreSplitAsTheyAreParsed(t *testing.T) {
 		}
 		if !maps.Equal(got, want) || !slices.IsSorted(names) {
 			t.Fatalf("labels %q in the order %q, want %q", got, names, want)
+		}
+		kind, _ := metric.New(metric.ExemplarsName)
+		about, _ := metric.NewTags(append(list, metric.Tag{Key: metric.AboutTag, Value: name.String()}))
+		key := appendExemplarsKey(nil, splitKey(nil, metric.AppendSeriesKey(nil, name, tags)))
+		if want := metric.AppendSeriesKey(nil, kind, about); string(key) != string(want) {
+			t.Fatalf("the key of exemplars is %s, want %s", key, want)
 		}
 	})
 }

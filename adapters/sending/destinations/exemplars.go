@@ -1,7 +1,9 @@
 package destinations
 
 import (
+	"bytes"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -25,6 +27,8 @@ const (
 	queryTimeout = 10 * time.Second
 )
 
+var aboutLabel = []byte(payload.MetricTag)
+
 // exemplarsByKey has the exemplars of series, in the order of time.
 type exemplarsByKey map[string][]prompb.Exemplar
 
@@ -43,52 +47,68 @@ func (e exemplarsByKey) of(s *outbox.Sample) []prompb.Exemplar {
 // readExemplars reads the exemplars of samples. They are stored in series of their own, mostly in other shards, but a
 // receiver takes them only with or after a sample.
 func (s *Set) readExemplars(ctx context.Context, samples []outbox.Sample) (exemplarsByKey, error) {
-	found := make(exemplarsByKey, len(samples))
+	found := exemplarsByKey{}
+	owners := make(map[string][]byte, len(samples)) // the keys of the samples, by those of their exemplars
 	first, last := int64(math.MaxInt64), int64(0)
+	var list []label
+	var key []byte
 	for i := range samples {
-		found[string(samples[i].Key)] = nil
+		list = splitKey(list, samples[i].Key)
+		key = appendExemplarsKey(key[:0], list)
+		owners[string(key)] = samples[i].Key
 		first = min(first, exemplarsFrom(&samples[i]))
 		last = max(last, samples[i].At)
 	}
 	if first > last { // All are late.
 		return found, nil
 	}
-	var key []byte
-	err := s.readAnnotations(ctx, payload.ExemplarsMetric, first, last, func(about string, series rawdata.Series) {
-		isAbout := func(tag metric.Tag) bool { return tag.Key == payload.MetricTag }
-		name, nameErr := metric.New(about)
-		tags, tagsErr := metric.NewTags(slices.DeleteFunc(series.Series.Tags().All(), isAbout))
-		key = metric.AppendSeriesKey(key[:0], name, tags)
-		list, isWanted := found[string(key)]
-		if nameErr != nil || tagsErr != nil || !isWanted {
-			return
-		}
+	wanted := annotations{kind: payload.ExemplarsMetric, first: first, last: last}
+	wanted.keys = slices.AppendSeq(make([]string, 0, len(owners)), maps.Keys(owners))
+	err := s.readAnnotations(ctx, wanted, func(series rawdata.Series) {
+		owner := string(owners[series.Series.Key()])
 		payload.EachExemplar(series, func(e *prompb.Exemplar) bool {
-			list = append(list, *e)
+			found[owner] = append(found[owner], *e)
 			return true
 		})
-		found[string(key)] = list
 	})
 	return found, err
 }
 
-// readAnnotations visits the series of exemplars or metadata between two milliseconds, each with its metric.
-func (s *Set) readAnnotations(
-	ctx context.Context, kind string, first, last int64, visit func(about string, series rawdata.Series),
-) error {
+// appendExemplarsKey appends the key of the series that has the exemplars of the one with these labels. It changes list.
+func appendExemplarsKey(key []byte, list []label) []byte {
+	i := slices.IndexFunc(list, func(l label) bool { return bytes.Equal(l.name, nameLabel) })
+	about := label{aboutLabel, list[i].value}
+	key = append(key, payload.ExemplarsMetric...)
+	separator := byte('{')
+	for _, l := range withLabel(slices.Delete(list, i, i+1), about) {
+		key = metric.AppendTag(append(key, separator), metric.Tag{Key: string(l.name), Value: string(l.value)})
+		separator = ','
+	}
+	return append(key, '}')
+}
+
+// annotations selects exemplars or metadata between two milliseconds.
+type annotations struct {
+	kind        string
+	keys        []string // of their series; nil for all
+	first, last int64
+}
+
+// readAnnotations visits the selected series.
+func (s *Set) readAnnotations(ctx context.Context, wanted annotations, visit func(rawdata.Series)) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	name, err := metric.New(kind)
+	name, err := metric.New(wanted.kind)
 	if err != nil {
 		return err
 	}
-	from := max(metric.Timestamp(first)*metric.Millisecond, metric.TimestampMin)
-	to := min(metric.Timestamp(last+1)*metric.Millisecond-1, metric.TimestampMax)
+	from := max(metric.Timestamp(wanted.first)*metric.Millisecond, metric.TimestampMin)
+	to := min(metric.Timestamp(wanted.last+1)*metric.Millisecond-1, metric.TimestampMax)
 	times, err := aggregate.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}
-	query, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: times})
+	query, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: times, Keys: wanted.keys})
 	if err != nil {
 		return err
 	}
@@ -101,8 +121,7 @@ func (s *Set) readAnnotations(
 	}
 	defer release()
 	for _, series := range result[0] {
-		about, _ := series.Series.Tags().Get(payload.MetricTag)
-		visit(about, series)
+		visit(series)
 	}
 	return nil
 }

@@ -52,6 +52,15 @@ func (d *destination) withExternal(list []label) []label {
 	return list
 }
 
+// relabeledExternal returns what write_relabel_configs make of the external labels of a series that they keep.
+func (d *destination) relabeledExternal() labels.Labels {
+	b := labels.NewBuilder(d.external)
+	for _, step := range d.entry.WriteRelabelConfigs {
+		relabel.ProcessBuilder(b, step) // one at a time, to get past those that drop series
+	}
+	return b.Labels()
+}
+
 // withLabel inserts a label into a sorted list, unless that has one of its name.
 func withLabel(list []label, l label) []label {
 	for i := range list {

@@ -113,8 +113,10 @@ func (s *Set) readMetadata(ctx context.Context) (map[string]*family, error) {
 	now := s.c.Clock.Now()
 	first := now.Add(-metadataAgeMax).UnixMilli()
 	last := now.Add(metadataAgeMax).UnixMilli()
-	err := s.readAnnotations(ctx, payload.MetadataMetric, first, last, func(about string, series rawdata.Series) {
+	wanted := annotations{kind: payload.MetadataMetric, first: first, last: last}
+	err := s.readAnnotations(ctx, wanted, func(series rawdata.Series) {
 		if m, found := payload.MetadataOf(series); found {
+			about, _ := series.Series.Tags().Get(payload.MetricTag)
 			m.MetricFamilyName = strings.Clone(about)
 			families[m.MetricFamilyName] = &m
 		}

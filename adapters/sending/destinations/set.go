@@ -58,11 +58,24 @@ func (s *Set) Changed() <-chan struct{} { return s.c.Setup.Changed() }
 // Current implements outbound.Destinations.
 func (s *Set) Current() (used []outbound.Destination) {
 	for _, d := range s.configured() {
-		if !s.c.Trial && !d.isSelf.Load() {
+		if d.isUsed() {
 			used = append(used, d)
 		}
 	}
 	return used
+}
+
+func (d *destination) isUsed() bool { return !d.set.c.Trial && !d.isSelf.Load() }
+
+// ExternalLabels returns the external labels that each destination in Current gets, by its name.
+func (s *Set) ExternalLabels() map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for _, d := range s.configured() {
+		if d.isUsed() {
+			all[d.settings.Name] = d.relabeledExternal().Map()
+		}
+	}
+	return all
 }
 
 // Skipped has a line for each entry that is not in Current.

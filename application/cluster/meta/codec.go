@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
@@ -36,6 +37,8 @@ type stateRecord struct {
 	Archive           archive.State       `json:"archive,omitzero"`       // with cluster.Archive
 
 	CountedBelow map[cluster.NodeID]cluster.ReplicaID `json:"counted_below,omitempty"` // with cluster.SizeExemptions
+
+	RestoredAt int64 `json:"restored_at,omitempty"` // Unix microseconds
 }
 
 // documentRecord is a document in the state, or in the command that stores it.
@@ -69,7 +72,7 @@ func EncodeState(s *cluster.State) ([]byte, error) {
 		Shards: r.Blueprint.Shards.Count(), MetricSpread: r.Blueprint.Shards.Spread(),
 		ReplicationFactor: r.Blueprint.ReplicationFactor, Epoch: r.Epoch, NextReplica: r.NextReplica,
 		Meta: r.Meta, Placements: r.Shards, FormatLevel: r.FormatLevel, Archive: r.Archive,
-		CountedBelow: r.CountedBelow,
+		CountedBelow: r.CountedBelow, RestoredAt: int64(r.Blueprint.RestoredAt),
 	}
 	for _, n := range r.Nodes {
 		record.Nodes = append(record.Nodes, nodeToRecord(n))
@@ -125,6 +128,7 @@ func (record stateRecord) restore() (cluster.Record, error) {
 	r := cluster.Record{
 		Blueprint: cluster.Blueprint{
 			ClusterID: record.ClusterID, Shards: shards, ReplicationFactor: record.ReplicationFactor,
+			RestoredAt: metric.Timestamp(record.RestoredAt),
 		},
 		Epoch: record.Epoch, NextReplica: record.NextReplica, Meta: record.Meta, Shards: record.Placements,
 		FormatLevel: record.FormatLevel, Archive: record.Archive, CountedBelow: record.CountedBelow,
