@@ -327,7 +327,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "nodes differ in PROMETHEUS_CONFIG or their receivers; GET /health names them"
+          summary: "nodes differ in PROMETHEUS_CONFIG, external labels or receivers; GET /health names them"
           runbook: docs/reference/alerts.md#raftmetricsmonitoringdiffers
       - alert: RaftMetricsLinkDown
         expr: raftmetrics_links_down > 0

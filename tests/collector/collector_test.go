@@ -150,7 +150,8 @@ func TestTwoHostsThroughARestart(t *testing.T) {
 	awaitValue(t, c, `sum(count_over_time(orders_total{job="shop"}[1h]))`, "45")
 	awaitValue(t, c, `sum(orders_total{job="shop"})`, "1400")
 	awaitValue(t, c, `sum(increase(orders_total{job="cron"}[1h]))`, "1500")
-	if log := p.Log() + a.Log() + b.Log(); strings.Contains(log, "senders share") || strings.Contains(log, "deprecated") {
+	if log := p.Log() + a.Log() + b.Log(); strings.Contains(log, "senders share") ||
+		strings.Contains(log, "deprecated") {
 		t.Errorf("the logs have a warning:\n%s", log)
 	}
 }

@@ -183,8 +183,12 @@ const CollisionRemedy = "give each process its own service.instance.id, as in OT
 
 // String returns the message for the sender.
 func (c Collision) String() string {
-	return fmt.Sprintf("several senders share the series of %s, such as %.200q, so their values overwrite each other; %s",
-		c.Sender, c.Metric, CollisionRemedy)
+	return fmt.Sprintf(
+		"several senders share the series of %s, such as %.200q, so their values overwrite each other; %s",
+		c.Sender,
+		c.Metric,
+		CollisionRemedy,
+	)
 }
 
 // Collision returns that of the last request, or the zero value.

@@ -98,7 +98,9 @@ func TestStartTimesTellSendersApartInAnyOrder(t *testing.T) {
 	f := func(name, kind string, want bool, exports ...[2]int) {
 		t.Helper()
 		fx := newFixture(t)
-		fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}, Deltas: true})
+		fx.decoder.Configure(
+			otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}, Deltas: true},
+		)
 		got := false
 		for _, e := range exports {
 			var points []string

@@ -60,8 +60,8 @@ scrape_configs:
 
 function byAgent() {
   return way("Send from Prometheus or an agent",
-    "Add this to the configuration of Prometheus, with a token that may write. OpenTelemetry sends to " +
-      `${nodeURL}/v1/metrics, and InfluxDB clients such as Telegraf to ${nodeURL}.`,
+    "Add this to the configuration of Prometheus, with a token that may write. " +
+      `OpenTelemetry's exporter otlp_http and InfluxDB clients such as Telegraf take the endpoint ${nodeURL}.`,
     `remote_write:
   - url: ${JSON.stringify(`${nodeURL}/api/v1/write`)}
     authorization: {credentials: local-dev-token-123}`);
