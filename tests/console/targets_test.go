@@ -100,6 +100,6 @@ func TestDestinations(t *testing.T) {
 	u.hurryTimers()
 	u.visit("#/targets")
 	u.see("Remote write", "central", "0 sent", "503 Service Unavailable: not for")
-	sink.Status.Store(http.StatusForbidden)
-	u.see("lost samples", "samples were rejected")
+	sink.Status.Store(http.StatusBadRequest)
+	u.see("lost samples", "are lost: rejected")
 }

@@ -26,6 +26,12 @@ func BenchmarkSendingExemplars(b *testing.B) {
 		costs := measureSending(b, subjects, *steadyFlag, false)
 		var micros []float64
 		for i, s := range subjects {
+			c := s.process.NewClient(1)
+			status, err := destinationsOf(b.Context(), c)
+			c.Close()
+			if costs[s].received == 0 || len(status) != 1 || status[0].LastError+status[0].LastLoss != "" {
+				b.Fatalf("%s: %d samples arrived: %+v (%v)\n%s", s.name, costs[s].received, status, err, s.process.Log())
+			}
 			micros = append(micros, float64(costs[s].cpu.Microseconds())/float64(costs[s].received))
 			b.ReportMetric(micros[i], "CPU-µs/sample-"+s.name)
 		}
