@@ -84,6 +84,8 @@ func TestCollisionsAcrossRequestsAreReported(t *testing.T) {
 	}
 	f("at the same times", "Xa1 Xb1 Xa2 Xb2 Xa3 Xa4", "Xa2 Xb2 Xa3")
 	f("two replace one", "Xa1 Xa2 Xb3 Xc3 Xb6 Xc6 Xb7", "Xb7")
+	f("the second is behind", "Xa2 Xb1 Xa4 Xb3 Xa6 Xb5", "Xb3 Xa6 Xb5")
+	f("the second is far ahead", "Xa1 Xb3 Xa2 Xb4 Xa3", "Xa3")
 	f("three take turns", "Xa1 Xb2 Xc3 Xa4", "Xa4")
 	f("a restart with late requests", "Xa1 Xb3 Xa1 Xa2 Xb4 Xb20 Xa2 Xb21", "")
 	f("after the first has left", "Xa1 Xb20 Xc21 Xb22", "Xb22")

@@ -28,8 +28,8 @@ type Senders struct {
 // sender is the first one of a series. Times are those of data points, in milliseconds.
 type sender struct {
 	id          uint64
-	at          int64
-	otherAt     int64 // of the first data point of another sender since then, or 0
+	since, at   int64 // of its first and its newest data point
+	otherAt     int64 // of a data point of another sender that it has yet to follow, or 0
 	replacedAt  int64 // after which another sender takes its place
 	sharedUntil int64 // its next export if it has just taken turns with another sender, or 0
 }
@@ -43,23 +43,26 @@ func (s *Senders) isShared(series, id uint64, at int64) bool {
 	}
 	first, known := s.mu.bySeries[series]
 	isFirst := first.id == id
-	next := sender{id: id, at: at, replacedAt: at + senderIdleMax.Milliseconds()}
+	next := sender{id: id, since: at, at: at, replacedAt: at + senderIdleMax.Milliseconds()}
 	switch {
 	case !known || (!isFirst && at > first.replacedAt):
 		s.mu.bySeries[series] = next
 	case isFirst && at > first.at:
+		next.since = first.since
 		interval := at - first.at
 		next.replacedAt = min(next.replacedAt, at+idleIntervals*interval)
 		tookTurns := first.otherAt != 0 && at >= first.otherAt
 		if tookTurns {
 			next.sharedUntil = at + interval
+		} else {
+			next.otherAt = first.otherAt
 		}
 		s.mu.bySeries[series] = next
 		return tookTurns
-	case !isFirst && at >= first.at:
+	case !isFirst && at >= first.since:
 		first.otherAt = cmp.Or(first.otherAt, at)
 		s.mu.bySeries[series] = first
-		return at < first.sharedUntil
+		return at < max(first.at, first.sharedUntil)
 	}
 	return false
 }
