@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -120,6 +121,15 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 	state, err := meta.StoredState(membership.Founding, n.identity.State)
 	if err != nil {
 		return nil, err
+	}
+	if state.Blueprint().RestoredAt == cluster.NotStarted { // The state is then still the founding one.
+		state.SetRestoredAt(metric.Timestamp(n.clock.Now().UnixMicro()))
+		if membership.Founding, err = meta.EncodeState(state); err != nil {
+			return nil, err
+		}
+		if err := n.identity.SaveMembership(membership); err != nil {
+			return nil, err
+		}
 	}
 	view := meta.NewView(state)
 	n.keyring.Follow(view.State)

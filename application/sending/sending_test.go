@@ -238,7 +238,7 @@ func TestBlockedDestinationIsReportedAtOnce(t *testing.T) {
 			return outbound.SendResult{Err: errors.New("401"), Retry: true, IsBlocked: true}
 		}
 		w.pass(2 * time.Second)
-		w.want(0, "the backlog is kept: 401")
+		w.want(0, "samples wait: 401")
 		w.respond = nil
 		w.pass(2 * time.Second)
 		w.want(5, "")

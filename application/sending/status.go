@@ -116,7 +116,7 @@ func (s *Service) Failures() (failures []target.Failure) {
 			reason := fmt.Sprintf("%d min behind: %s", d.Lag/time.Minute, cmp.Or(d.Error, "the backlog is being sent"))
 			failures = append(failures, failure(target.PartSendingLag, reason))
 		case d.IsBlocked:
-			failures = append(failures, failure(target.PartSendingLag, "the backlog is kept: "+d.Error))
+			failures = append(failures, failure(target.PartSendingLag, "samples wait: "+d.Error))
 		}
 		if d.Loss != "" {
 			loss := failure(target.PartSendingLoss, d.Loss)

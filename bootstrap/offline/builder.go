@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"time"
 
 	"github.com/rs/zerolog"
 
@@ -72,15 +71,10 @@ func (b *nodeBuilder) found(kept inherited) error {
 	if err != nil {
 		return err
 	}
-	founded, err := meta.DecodeState(membership.Founding)
-	if err != nil {
+	if b.state, err = meta.DecodeState(membership.Founding); err != nil {
 		return err
 	}
-	record := founded.Record()
-	record.Blueprint.RestoredAt = metric.Timestamp(time.Now().UnixMicro())
-	if b.state, err = cluster.Restore(record); err != nil {
-		return err
-	}
+	b.state.SetRestoredAt(cluster.NotStarted)
 	kept.retention.Size = 0 // This node has all shards, so the limit of one among many would expire what it restores.
 	// A policy is always set, even one that keeps everything: it replaces the cut-offs that the shards bring with them.
 	if err := b.state.SetRetention(kept.retention); err != nil {

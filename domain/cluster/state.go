@@ -78,9 +78,16 @@ type Blueprint struct {
 	ClusterID         string // 128 random bits in hexadecimal
 	Shards            shard.Map
 	ReplicationFactor int
-	// RestoredAt is when the cluster was made from a backup or by a recovery, or 0. Releases up to cb5d82e3 drop it.
+	// RestoredAt is the first start of a cluster that was made from a backup or by a recovery, and 0 for others.
+	// Releases up to cb5d82e3 drop it.
 	RestoredAt metric.Timestamp
 }
+
+// NotStarted is Blueprint.RestoredAt between a restore and the first start.
+const NotStarted metric.Timestamp = -1
+
+// SetRestoredAt sets Blueprint.RestoredAt of a founding state that has not been replicated yet.
+func (s *State) SetRestoredAt(at metric.Timestamp) { s.blueprint.RestoredAt = at }
 
 // State is the content of the meta group. Build it with NewState or Restore. A method that returns an error has changed
 // nothing.

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -206,5 +207,44 @@ func TestBadDestinationsAreNamed(t *testing.T) {
 		if err != nil || strings.Contains(response.Body, node.Token) {
 			t.Errorf("%s: %v, or it shows the token: %s", path, err, response.Body)
 		}
+	}
+}
+
+// TestRestoredNodeSendsFromItsStart restores a backup while the old node still runs, and starts the new one later.
+func TestRestoredNodeSendsFromItsStart(t *testing.T) {
+	t.Parallel()
+	needReference(t)
+	folder := t.TempDir()
+	writeFile(t, folder, "rules.yml", "groups: [{name: g, interval: 1s, rules: [{record: one, expr: vector(1)}]}]")
+	configFor := func(name string, to *writesink.Sink) string {
+		return writeFile(t, folder, name, "rule_files: [rules.yml]\nremote_write:\n- url: "+to.URL+"\n"+sendingSettings)
+	}
+	awaitResult := func(at *writesink.Sink, after time.Time) (times []int64) {
+		must(t, fleet.Await(t.Context(), *patienceFlag, func(context.Context) error {
+			if times = at.Times(`{__name__="one"} 1`); len(times) == 0 || slices.Max(times) <= after.UnixMilli() {
+				return fmt.Errorf("results at %v, want one after %v", times, after)
+			}
+			return nil
+		}))
+		return times
+	}
+	before, after := writesink.Start(t), writesink.Start(t)
+	old := startSender(t, configFor("old.yml", before), sendingFeature)
+	awaitResult(before, time.Now().Add(time.Second))
+	backup, data := filepath.Join(folder, "backup.tar"), filepath.Join(folder, "data")
+	for _, args := range [][]string{
+		{"backup", "create", backup, "--server", old.URL()}, {"backup", "restore", backup, "--data-dir", data},
+	} {
+		p, err := node.Spawn(t.Context(), nodetest.Binary(), []string{"AUTH_TOKEN=" + node.Token}, args...)
+		must(t, err)
+		if code, err := p.Wait(); code != 0 || err != nil {
+			t.Fatalf("%v: exit code %d (%v)\n%s", args, code, err, p.Log())
+		}
+	}
+	awaitResult(before, time.Now().Add(3*time.Second))
+	started := time.Now()
+	startSender(t, configFor("new.yml", after), sendingFeature, "DATA_DIR="+data)
+	if first := slices.Min(awaitResult(after, started)); first < started.UnixMilli() {
+		t.Errorf("the first result is from %d ms before the start", started.UnixMilli()-first)
 	}
 }

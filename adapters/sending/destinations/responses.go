@@ -49,7 +49,7 @@ var responses = []response{
 	// The specification makes these final, which would discard a whole backlog in seconds. vmagent retries them, too.
 	{http.StatusUnauthorized, nil, blocked, "check the credentials"},
 	{http.StatusForbidden, nil, blocked, "check the credentials and their permissions"},
-	{http.StatusNotFound, nil, blocked, "check the url"},
+	{http.StatusNotFound, nil, blocked, "check the url; only an entry with a name keeps its backlog if you change it"},
 	{http.StatusRequestEntityTooLarge, nil, rejected, "lower max_samples_per_send"},
 	// A series limit of Mimir or Thanos lasts, and Mimir has stored the known series. A retry would hold these up.
 	{http.StatusTooManyRequests, seriesLimitText, rejected, "raise the limit, or drop series in write_relabel_configs"},
