@@ -25,6 +25,8 @@ type ImportIdentity struct {
 	NewTags map[metric.Metric][]string
 	// DroppedTags has the keys, by metric, that stored series have, and that are no tags of a table.
 	DroppedTags map[metric.Metric][]string
+	// Columns has all names in the header of the last table.
+	Columns []string
 	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
 	// another event than its row, nothing is sent.
 	Moves bool
@@ -84,6 +86,8 @@ type DoublingError struct {
 	// keep some of its other rows apart.
 	Stored       merge.Region
 	NeedsNewTags bool
+	// HasOtherConstant says that all of Stored has a tag that no column can have supplied, as another source would.
+	HasOtherConstant bool
 }
 
 // Error implements error.

@@ -140,6 +140,10 @@ func TestAdviceAfterAnImport(t *testing.T) {
 		t.Errorf("printed %q after appending", commands)
 	}
 
+	const events = "date,order,paid\n2025-10-01,a1,1.5\n2025-10-02,a2,2.5\n"
+	s.imports(events, cli.ExitOK)
+	s.followAll(s.imports(events, cli.ExitUsage, "--id", "order"), 1, "paid", [2]int{2, 400})
+
 	const orders = "Ordered,Shipped,net (€),tax\n2025-10-01,2025-10-03,1.5,0.5\n2025-10-01,2025-10-04,2.5,0.5\n"
 	s.followAll(s.imports(orders, cli.ExitOK), 2, "tax", [2]int{2, 100})
 	s.followAll(s.imports("time,a,b\n2025-10-01,1,2\n", cli.ExitOK, "--value", "a"), 1, "b", [2]int{1, 200})
@@ -158,6 +162,12 @@ func TestOneCommandSettlesAStop(t *testing.T) {
 		1, "Usage", [2]int{1, 50})
 	s.followAll(stop("# host;time;CPU;user|a;2025-10-13;-1;2.5|# host;time;forks;switches|a;2025-10-13;4.5;900.5"),
 		2, "user", [2]int{1, 250})
+
+	zoned := stop("time,timezone,sensor,w|2025-10-01 10:00,Asia/Tokyo,1,0.5|2025-10-01 11:00,Asia/Tokyo,2,1.5")
+	s.followAll(zoned[:1], 1, "w", [2]int{2, 200})
+	if !strings.Contains(zoned[0].line, "--time-zone Asia/Tokyo") {
+		t.Errorf("%s leaves the zone open", zoned[0].line)
+	}
 
 	s.imports("time,index,name,load\n2025-10-01,0,A,4.5\n2025-10-02,0,A,5.5\n", cli.ExitOK)
 	gpus := stop("time,index,name,load|2025-10-03,0,A,9.5|2025-10-03,1,A,0|2025-10-04,0,A,9.5|2025-10-04,1,A,0")

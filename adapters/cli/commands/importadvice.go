@@ -113,14 +113,15 @@ func (f *fileRows) distinctChoices(m inbound.Matches) []samplefile.Choice {
 }
 
 // onlyIfNew has no command, since --again stores the rows once more each time that it is run.
-const onlyIfNew = "only if the rows are really new, such as another shop's: --again appends them all"
+const onlyIfNew = "only if the rows are really new: --again appends them all, each time that it is run"
 
 // otherTagsAdvice returns the ways to count rows once that are stored with other tag keys.
 func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError) (advice string) {
+	const ifSame = "if they are the same rows, "
 	m := d.Matches
 	hasIDs := !m.Other.ID.IsZero()
 	stored, isPossible := f.storedRoles(&d.Stored.Footprint)
-	same := stored.Choice("if they are the same rows, to keep the stored series")
+	same := stored.Choice(ifSame + "to keep the stored series")
 	for _, tag := range m.Row.Series.Tags().All() {
 		if slices.Contains(m.Tags, tag.Key) && tag.Value == m.Other.ID.String() {
 			same = same.With(samplefile.Flag{Name: "id", Values: []string{tag.Key}})
@@ -129,26 +130,22 @@ func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError
 	switch {
 	case hasIDs && !same.Sets("id"):
 		advice = "\nthe stored rows have IDs, so name their column with --id"
-	case isPossible && (hasIDs || !d.NeedsNewTags):
+	case isPossible && m.Row.ID.IsZero() && (hasIDs || !d.NeedsNewTags):
 		advice = f.advice([]samplefile.Choice{same}, f.args)
 	}
-	// The samples may be those of another source, which has got a constant tag.
-	hasOtherConstant := slices.ContainsFunc(d.Stored.Keys(), func(key string) bool {
-		isSupplied := slices.Contains(f.roles.All, key) || f.report.Tags[key]
-		return !isSupplied && len(d.Stored.Values(key)) == 1
-	})
 	switch both := stored.WithTags(f.roles.Tags...); {
 	case hasIDs:
+	case d.HasOtherConstant:
+		advice += "\n" + ifSame + "to store them with other tags, delete the first import with rm"
 	case isPossible && len(both.Tags) > len(stored.Tags):
-		added := both.Choice("to add the tags " + show.Abbreviate(both.Tags[len(stored.Tags):]))
+		added := both.Choice(ifSame + "to add the tags " + show.Abbreviate(both.Tags[len(stored.Tags):]))
 		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), added)
-	case hasOtherConstant:
-		advice += "\nto store them with other tags, delete the first import with rm"
 	default:
-		own := f.keepingRoles(samplefile.Choice{Meaning: "to store them with only the tags of this command"})
+		own := f.keepingRoles(samplefile.Choice{Meaning: ifSame + "to store them as this command reads them"})
 		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), own)
 	}
-	return advice + "\n" + onlyIfNew
+	return advice + "\nif they are another source's, such as a second shop's, add a tag such as --tag source=south\n" +
+		onlyIfNew
 }
 
 // storedRoles returns the roles that give the rows the tags of stored series, if the table or constants supply them.

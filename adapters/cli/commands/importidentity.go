@@ -61,6 +61,7 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 		NamedTags:   slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
 		NewTags:     map[metric.Metric][]string{},
 		DroppedTags: map[metric.Metric][]string{},
+		Columns:     f.roles.All,
 		Moves:       f.options.move,
 		IsNew:       f.options.again,
 	}

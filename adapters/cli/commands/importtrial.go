@@ -38,7 +38,7 @@ func (f *fileRows) settle(ctx context.Context, choices []samplefile.Choice) (set
 			continue
 		}
 		if err != nil {
-			c = samplefile.Choice{Meaning: c.Meaning + ", correct this first: " + err.Error()}
+			c = samplefile.Choice{Meaning: c.Meaning + ", correct or remove this first: " + err.Error()}
 		}
 		settled = append(settled, c)
 	}

@@ -89,6 +89,7 @@ func (o Options) Apply(c Choice, zoneOf func(string) (*time.Location, error)) (_
 		case "value":
 			o.Values = flag.Values
 		case "tag":
+			o.advisedTags = except(flag.Values, o.Tags)
 			o.Tags = flag.Values
 		case "metric":
 			o.Metric = flag.Values[0]

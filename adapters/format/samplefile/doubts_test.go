@@ -107,6 +107,7 @@ func TestDoubts(t *testing.T) {
 	f(plain, "date,close|11:30,21.75|2025-11-01,20.5|2025-11-02,20.5", "stop --time date")
 	f(plain, "date,close|Total,41|2025-11-01,20.5|2025-11-02,20.5", "stop --time date")
 	f(plain, "Country,Year,Value|Peru,1998,19000000|Peru,1999,20010203|Peru,2000,21999999", "stop --time Year")
+	f(plain, "Date,Sales,Sales|Month,2024,2025|2025-11-01,1.5,2.5", "Month/2024,2025/")
 	f(plain, "Station,Depth,Depth|Date,10,20|2025-11-01,1.5,2.5", "Date/10,20/")
 	f(plain, "# a|# b|# c|# time;v|2025-11-01;1.5", "time/v/")
 	f(

@@ -26,6 +26,12 @@ func (r row) hasOnlyNames() bool { return !slices.ContainsFunc(r.cells, isFigure
 
 func (r row) hasNumber() bool { return slices.ContainsFunc(r.names(), isNumber) }
 
+// repeatsName reports whether two cells are equal, as in a row that groups the columns.
+func (r row) repeatsName() bool {
+	names := slices.Sorted(slices.Values(withoutEmpty(r.names())))
+	return len(slices.Compact(names)) < len(names)
+}
+
 func (r row) isData() bool { return !r.isComment() && isData(r.cells, isLooseTime) }
 
 // timeIndex returns the index of the first cell with a time, or -1.
@@ -55,7 +61,17 @@ func checkHeader(read []row, at int, wanted []string) (int, error) {
 		return at, nil
 	}
 	c := columns{names: read[rival].names()}
-	return at, &DoubtError{doubt(c.timeChoices(c.statsOfColumns(cellsOf(read[rival+1:]))),
+	choices := c.timeChoices(c.statsOfColumns(cellsOf(read[rival+1:])))
+	if rival < at {
+		own := columns{names: read[at].names()}
+		for _, choice := range own.timeChoices(own.statsOfColumns(cellsOf(read[at+1:]))) {
+			if !isFigure(choice.Flags[0].Values[0]) {
+				choice.Meaning = "if the columns are called " + quoteNames(own.names)
+				choices = append(choices, choice)
+			}
+		}
+	}
+	return at, &DoubtError{doubt(choices,
 		"the header may be line ", strconv.Itoa(read[rival].line), " (", quoteNames(c.names), ") or line ",
 		strconv.Itoa(read[at].line), "; --time with the name of the time column decides")}
 }
@@ -90,7 +106,7 @@ func namesAbove(read []row, at int) int {
 	timeAt := []int{read[at+1+first].timeIndex()}
 	name := joinCells(read[at].cells, timeAt)
 	for i, r := range slices.Backward(read[:at]) {
-		if filled(r.cells) < filled(read[at].cells) || !r.hasOnlyNames() {
+		if filled(r.cells) < filled(read[at].cells) || !r.hasOnlyNames() || r.repeatsName() {
 			continue
 		}
 		if isFigure(name) || (timeName.MatchString(joinCells(r.names(), timeAt)) && !timeName.MatchString(name)) {

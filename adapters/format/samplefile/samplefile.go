@@ -39,6 +39,8 @@ type Options struct {
 	isHead func() bool
 	// keepsSeries makes it a Doubt if named values leave out a column that tells series apart. Advice must not do that.
 	keepsSeries bool
+	// advisedTags are those of Tags that a choice has added to the user's.
+	advisedTags []string
 }
 
 // infersColumns reports whether the user has named no columns.

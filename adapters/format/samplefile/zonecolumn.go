@@ -58,15 +58,17 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 		return nil
 	}
 	var choices []Choice
+	hint := "; they are taken as UTC. To change that, delete this import with rm first, since its rows would count " +
+		"twice; --time-zone sets one zone for a whole file"
 	if len(zones) == 1 && suggestion != "" {
 		choices = append(choices, NewChoice("if they are local times", "time-zone", suggestion))
+		hint = ""
 	}
 	inUTC := NewChoice("if they are in UTC", "time-zone", "UTC")
 	inUTC.IsCurrent = true
 	d := doubt(append(choices, inUTC),
-		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example),
-		"; --time-zone sets one zone for a whole file")
-	if len(zones) > 1 || suggestion == "" || columnOf(t.options.Tags, t.names[at]) >= 0 {
+		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example), hint)
+	if len(zones) > 1 || suggestion == "" || columnOf(except(t.options.Tags, t.options.advisedTags), t.names[at]) >= 0 {
 		t.doubts = append(t.doubts, d)
 		return nil
 	}

@@ -82,6 +82,7 @@ func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
 		times = span{max(times.from-second, metric.TimestampMin), min(times.to+second, metric.TimestampMax)}
 		var errSpool error
 		err = eachStored(ctx, u.target, name, times, func(stored row) {
+			p.meetsPlainSamples = p.meetsPlainSamples || stored.ID.IsZero()
 			if errSpool == nil && !stored.ID.IsZero() && all.ids.mayHave(stored.ID) {
 				errSpool = all.add(stored)
 			}

@@ -169,4 +169,8 @@ func TestNewTags(t *testing.T) {
 	f("a1c1/0/5 a1c2/0/5", "a1b1/0/5 a1b2/0/5", "new tag[b c]")
 	f("a1c1/0/5 a1c2/0/6 a1c3/0/7", "a1/0/5", "new tag[c]")
 	f("a1c1/0/5", "a2b1/0/5", "")
+	f("a1c1/0/5 a1c2/1/6", "a1/0/5/x a1/1/6/y", "new tag[c]")
+	f("a1c1/0/5/z a1c2/1/9", "a1/0/5/x a1/1/6/y", "")
+	f("c1/0/0 c1/1/0 c1/2/7", "b2/0/0 b2/1/0 b2/2/0", "")   // another source with flat values
+	f("a1/0/5 a1/0/6 a1/0/7", "a1b1/0/5 a1/1/5 a1/2/6", "") // the next export, and a coincidence
 }

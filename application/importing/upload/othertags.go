@@ -18,12 +18,14 @@ const twinsMax = 1000
 // separator does not occur in UTF-8.
 const separator = "\xff"
 
-// tagGuard finds rows without IDs that are stored samples with other tag keys, because a file has gained or lost a
+// tagGuard finds rows that are stored samples with other tag keys, because a file has gained or lost a
 // column, or because --tag names others. It pairs each row with one sample at most.
 type tagGuard struct {
 	target   outbound.ImportTarget
 	identity inbound.ImportIdentity
 	pending  pendingRows
+	// checksEvents says that the server has samples without IDs, which rows with IDs may repeat.
+	checksEvents bool
 
 	possible int // the pairs that there would be if the rows were the stored samples
 	found    inbound.DoublingError
@@ -32,7 +34,7 @@ type tagGuard struct {
 func (g *tagGuard) add(ctx context.Context, r row) error {
 	name := r.Series.Name()
 	hasOtherKeys := len(g.identity.NewTags[name])+len(g.identity.DroppedTags[name]) > 0
-	if r.Mode == merge.Append || r.IsPoint || !r.ID.IsZero() || !hasOtherKeys {
+	if r.Mode == merge.Append || r.IsPoint || (!r.ID.IsZero() && !g.checksEvents) || !hasOtherKeys {
 		return nil
 	}
 	g.pending.add(r)
@@ -46,6 +48,13 @@ func (g *tagGuard) add(ctx context.Context, r row) error {
 func (g *tagGuard) finish(ctx context.Context) error {
 	if err := g.check(ctx); err != nil || g.found.Matches.Count == 0 || 2*g.found.Matches.Count < g.possible {
 		return err
+	}
+	dropped := g.identity.DroppedTags[g.found.Matches.Row.Series.Name()]
+	g.found.HasOtherConstant = slices.ContainsFunc(dropped, func(key string) bool {
+		return !slices.Contains(g.identity.Columns, key) && len(g.found.Stored.Values(key)) == 1
+	})
+	if g.found.HasOtherConstant && g.found.Matches.Count < g.possible { // Two rain gauges agree on most days.
+		return nil
 	}
 	g.found.Doubling = inbound.OtherTags
 	return &g.found
@@ -128,18 +137,17 @@ func (g *tagGuard) compare(ctx context.Context, name metric.Metric, rows []row) 
 		return nil
 	}
 	own = newOwnSamples(rows)
-	overlap, lacked := noSpan, 0
+	lacked := 0
 	err := eachStored(ctx, g.target, name, times, func(stored row) {
 		key := valueAt{g.sharedSlot(stored), stored.Value}
 		if own.claim(stored) || !isShared[key.key] {
 			return
 		}
-		overlap = overlap.with(stored.At)
 		if !g.pair(stored, key, unpaired) {
 			lacked++
 		}
 	})
-	g.weighUnpaired(rows, unpaired, overlap, lacked)
+	g.weighUnpaired(rows, unpaired, lacked)
 	return err
 }
 
@@ -147,6 +155,9 @@ func (g *tagGuard) compare(ctx context.Context, name metric.Metric, rows []row) 
 func (g *tagGuard) pair(stored row, key valueAt, unpaired map[valueAt][]row) bool {
 	twins, newTags := unpaired[key], g.identity.NewTags[stored.Series.Name()]
 	i := slices.IndexFunc(twins[:min(len(twins), twinsMax)], func(r row) bool {
+		if !r.ID.IsZero() && !stored.ID.IsZero() { // checkIDs compares those.
+			return false
+		}
 		return !slices.ContainsFunc(newTags, func(key string) bool {
 			value, has := stored.Series.Tags().Get(key)
 			own, _ := r.Series.Tags().Get(key)
@@ -164,14 +175,12 @@ func (g *tagGuard) pair(stored row, key valueAt, unpaired map[valueAt][]row) boo
 	return true
 }
 
-// weighUnpaired counts the evidence that the rows are new: within the time that both cover, the input has rows and the
+// weighUnpaired counts the evidence that the rows are new: in its time range, the input has rows and the
 // server has samples that the other side lacks. One of these alone shows only that a file is more complete.
-func (g *tagGuard) weighUnpaired(rows []row, unpaired map[valueAt][]row, overlap span, lacked int) {
+func (g *tagGuard) weighUnpaired(rows []row, unpaired map[valueAt][]row, lacked int) {
 	added, series := 0, map[slot]string{}
 	for key, twins := range unpaired {
-		if overlap.has(key.at) {
-			added += len(twins)
-		}
+		added += len(twins)
 		if len(twins) > 0 {
 			series[key.slot] = twins[0].Series.Key()
 		}

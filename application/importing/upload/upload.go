@@ -77,8 +77,9 @@ type upload struct {
 type part struct {
 	*sorter
 
-	needsGuard bool
-	events     int // rows with IDs
+	needsGuard        bool
+	events            int  // rows with IDs
+	meetsPlainSamples bool // the server has samples without IDs in the time range of those
 }
 
 func (u *upload) newPart() *part { return &part{sorter: newSorter(u.shared, u.limits, bySlot)} }
@@ -117,7 +118,7 @@ func (u *upload) checkSamples(ctx context.Context, p *part) error {
 		return nil
 	}
 	changes := &guard{target: u.target, moves: u.identity.Moves}
-	tags := &tagGuard{target: u.target, identity: u.identity}
+	tags := &tagGuard{target: u.target, identity: u.identity, checksEvents: p.meetsPlainSamples}
 	if _, err := eachWinner(p.sorter, func(r row) error {
 		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r))
 	}); err != nil {
