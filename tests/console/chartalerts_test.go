@@ -1,7 +1,9 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // panelConditions has what a user enters for each built-in panel. It holds only in the incident of a world.
@@ -47,7 +50,7 @@ type chartAlert struct{ title, address, condition string }
 const inPromQL = "#/explore?mode=promql&promql="
 
 var exploreAlerts = []chartAlert{
-	{"gauge", "#/explore?metric=queue_bytes&agg=series_avg", "> 1.5 GiB"},
+	{"gauge, average", "#/explore?metric=queue_bytes&agg=series_avg", "> 1.5 GiB"},
 	{"gauge, min", "#/explore?metric=battery_percent&agg=min", "< 20%"},
 	{"gauge, scalar", inPromQL + "scalar(battery_percent)", "< 20%"},
 	{"counter", "#/explore?metric=jobs_total&agg=series_rate", "> 50/s"},
@@ -62,10 +65,48 @@ var exploreAlerts = []chartAlert{
 	{"histogram", inPromQL + "histogram_quantile(0.99,rate(checkout_seconds_bucket[$__rate_interval]))", "> 500 ms"},
 }
 
-var shortAlerts = []string{"Hosts: Filesystem used", "Explore: events, sum"}
+// scenario is a rule on a chart of the three series of a world's trios, and whether it notifies of the series b.
+type scenario struct {
+	chartAlert
+	pending pendingTime
+	fires   bool
+}
 
-// TestChartAlerts makes a rule of every chart, and lets the rule engine judge them all on one incident that begins and
-// ends between two evaluations. With -short it takes few charts, and shortens the editor's default interval.
+// pendingTime says when a rule gets a "for" of one interval.
+type pendingTime string
+
+const (
+	never    pendingTime = ""
+	atOnce   pendingTime = "for"
+	reopened pendingTime = "for, added later"
+)
+
+func scenarios() (all []scenario) {
+	add := func(title, address, condition string, pending pendingTime, fires bool) {
+		all = append(all, scenario{chartAlert{title, address, condition}, pending, fires})
+	}
+	for _, kind := range []chartAlert{
+		{"gauge", "#/metrics?find=%s_bytes", "> 1.5 GiB"},
+		{"counter", "#/metrics?find=%s_total", "> 50/s"},
+		{"events", "#/explore?metric=%s_orders&agg=max&by=id", "> 50"},
+	} {
+		of := func(trio string) string { return fmt.Sprintf(kind.address, trio) }
+		add(kind.title+": one crosses", of("lasting"), kind.condition, atOnce, true)
+		add(kind.title+": a peak", of("peaking"), kind.condition, never, true)
+		add(kind.title+": a peak is ignored", of("peaking"), kind.condition, reopened, false)
+		add(kind.title+": none crosses", of("steady"), kind.condition, never, false)
+	}
+	const count = "#/explore?agg=count&by=id&window=30s&metric="
+	add("events: one shop stops", count+"ending_orders", "< 5", atOnce, true)
+	add("events: no shop stops", count+"steady_orders", "< 5", never, false)
+	add("gauge: one ends", "#/metrics?find=ending_bytes", "< 1 GiB", never, false)
+	return all
+}
+
+var shortAlerts = []string{"Hosts: Filesystem used", "gauge: a peak is ignored", "counter: one crosses"}
+
+// TestChartAlerts makes a rule of every chart, and lets the rule engine judge them all on one incident that begins
+// between two evaluations. With -short it takes few charts, and shortens the editor's default interval.
 func TestChartAlerts(t *testing.T) {
 	group := &rule.Group{File: "api/console", Name: "default", Interval: time.Minute}
 	if testing.Short() {
@@ -78,18 +119,32 @@ func TestChartAlerts(t *testing.T) {
 	w.writeUntil(u, time.Now())
 	writeEvents(u)
 
-	spans := []string{"15m", "30d"}
-	charts := [][]chartAlert{u.chartsAt(spans[0]), u.chartsAt(spans[1])}
-	name := func(chart, span int) string { return fmt.Sprintf("Chart%d_%s", chart, spans[span]) }
-	for s := range spans {
-		for i, chart := range charts[s] {
-			w.writeUntil(u, time.Now().Add(w.scrape))
-			u.alertOn(chart, name(i, s))
-			if testing.Short() && s+i == 0 {
-				u.write("[name=interval]", group.Interval.String())
-			}
-			u.click("Save")
-			u.await("location.hash.includes('find=')")
+	var all []scenario
+	for _, chart := range u.chartsAt("30d") {
+		all = append(all, scenario{chartAlert: chart, fires: true})
+	}
+	trios := scenarios()
+	all = slices.DeleteFunc(append(all, trios...), func(s scenario) bool {
+		return testing.Short() && !slices.Contains(shortAlerts, s.title)
+	})
+	name := func(i int) string { return fmt.Sprintf("Chart%02d", i) }
+	pendingFor := fmt.Sprintf("%.0fs", group.Interval.Seconds())
+	for i, s := range all {
+		w.writeUntil(u, time.Now().Add(w.scrape))
+		u.alertOn(s.chartAlert, name(i))
+		if testing.Short() && i == 0 {
+			u.write("[name=interval]", group.Interval.String())
+		}
+		if s.pending == atOnce {
+			u.write("[name=for]", pendingFor)
+		}
+		u.saveRule()
+		if s.pending == reopened {
+			u.click(name(i))
+			u.write("[name=for]", pendingFor)
+			u.saveRule()
+		} else if slices.Contains(trios, s) {
+			u.saveUnchanged(name(i), s.condition)
 		}
 	}
 
@@ -101,19 +156,50 @@ func TestChartAlerts(t *testing.T) {
 
 	var table strings.Builder
 	columns := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintf(columns, "chart\tcondition\t%s", strings.Join(spans, "\t"))
-	for i, chart := range charts[0] {
-		_, _ = fmt.Fprintf(columns, "\n%s\t%s", chart.title, chart.condition)
-		for s, span := range spans {
-			starts := hook.startsOf(name(i, s))
-			_, _ = fmt.Fprintf(columns, "\t%d", len(starts))
-			if len(starts) != 1 || !starts[0].Equal(due) {
-				t.Errorf("%s at %s: notified of alerts since %v, want one since %v", chart.title, span, starts, due)
+	_, _ = fmt.Fprint(columns, "chart\tcondition\texpected\tdelivered\tsummary")
+	for i, s := range all {
+		want, since := 0, due
+		if s.fires {
+			want = 1
+		}
+		if s.pending != never {
+			since = due.Add(group.Interval)
+		}
+		got := hook.await(t, name(i), want)
+		_, _ = fmt.Fprintf(columns, "\n%s\t%s %s\t%d\t%d\t", s.title, s.condition, s.pending, want, len(got))
+		for _, a := range got {
+			summary := a.Annotations["summary"]
+			_, _ = fmt.Fprint(columns, summary)
+			_, threshold, _ := strings.Cut(s.condition, " ")
+			names := strings.Contains(summary, " id=b is ") && strings.HasSuffix(summary, threshold+")")
+			if !a.StartsAt.Equal(since) || (slices.Contains(trios, s) && !names) {
+				t.Errorf("%s: notified of %+v, want its series and threshold, since %v", s.title, a, since)
 			}
+		}
+		if len(got) != want {
+			t.Errorf("%s: notified of %+v, want %d alerts", s.title, got, want)
 		}
 	}
 	u.must(columns.Flush())
-	t.Logf("notifications by the time range of the chart:\n%s", &table)
+	t.Logf("notifications:\n%s", &table)
+}
+
+func (u *user) saveRule() {
+	u.t.Helper()
+	u.click("Save")
+	u.await("location.hash.includes('find=')")
+}
+
+// saveUnchanged opens a rule from the list, finds its condition in the fields, and saves it.
+func (u *user) saveUnchanged(name, condition string) {
+	u.t.Helper()
+	before := u.ruleRequest(http.MethodGet, "/rules/console", "")
+	u.click(name)
+	u.await(fmt.Sprintf("%s === %q", fieldValues("operator threshold"), strings.Replace(condition, " ", "|", 1)))
+	u.saveRule()
+	if after := u.ruleRequest(http.MethodGet, "/rules/console", ""); after != before {
+		u.t.Errorf("saving %s has changed\n%s\nto\n%s", name, before, after)
+	}
 }
 
 // chartsAt returns the panels that the built-in dashboards show for a time range, and the charts of Explore.
@@ -142,15 +228,16 @@ func (u *user) chartsAt(span string) (charts []chartAlert) {
 	for _, chart := range exploreAlerts {
 		charts = append(charts, chartAlert{"Explore: " + chart.title, chart.address + "&span=" + span, chart.condition})
 	}
-	return slices.DeleteFunc(charts, func(c chartAlert) bool {
-		return testing.Short() && !slices.Contains(shortAlerts, c.title)
-	})
+	return charts
 }
 
 // alertOn goes from a chart to the rule editor, and enters a name and the condition.
 func (u *user) alertOn(chart chartAlert, name string) {
 	u.t.Helper()
 	u.visit(chart.address)
+	if metric, listed := strings.CutPrefix(chart.address, "#/metrics?find="); listed {
+		u.click(metric)
+	}
 	u.await("document.querySelector('.result:not(.loading) .result-head') !== null")
 	u.click("Alert on this")
 	u.write(".rule-form [name=name]", name)
@@ -178,27 +265,27 @@ func (u *user) awaitEvaluation(due time.Time) {
 	u.t.Fatalf("the evaluation of %v is a minute overdue", due)
 }
 
+type notified struct {
+	Status              string
+	Labels, Annotations map[string]string
+	StartsAt            time.Time
+}
+
 // webhook receives notifications.
 type webhook struct {
 	url string
 	mu  struct {
 		sync.Mutex
-		starts map[string][]time.Time // of the firing alerts in them, by alertname
+		firing map[string][]notified // by alertname
 	}
 }
 
 func newWebhook(t *testing.T) *webhook {
 	t.Helper()
 	h := &webhook{}
-	h.mu.starts = map[string][]time.Time{}
+	h.mu.firing = map[string][]notified{}
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		var message struct {
-			Alerts []struct {
-				Status   string
-				Labels   map[string]string
-				StartsAt time.Time
-			}
-		}
+		var message struct{ Alerts []notified }
 		if err := json.NewDecoder(r.Body).Decode(&message); err != nil {
 			return // the node was stopped; otherwise the test misses the notification
 		}
@@ -206,7 +293,7 @@ func newWebhook(t *testing.T) *webhook {
 		defer h.mu.Unlock()
 		for _, a := range message.Alerts {
 			if name := a.Labels["alertname"]; a.Status == "firing" {
-				h.mu.starts[name] = append(h.mu.starts[name], a.StartsAt)
+				h.mu.firing[name] = append(h.mu.firing[name], a)
 			}
 		}
 	}))
@@ -215,8 +302,19 @@ func newWebhook(t *testing.T) *webhook {
 	return h
 }
 
-func (h *webhook) startsOf(name string) []time.Time {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.Clone(h.mu.starts[name])
+// await returns the firing alerts with a name, once there are at least so many.
+func (h *webhook) await(t *testing.T, name string, least int) (alerts []notified) {
+	t.Helper()
+	err := fleet.Await(t.Context(), 30*time.Second, func(context.Context) error {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if alerts = slices.Clone(h.mu.firing[name]); len(alerts) < least {
+			return errors.New("no notification of " + name)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+	return alerts
 }

@@ -56,11 +56,21 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	dead.Kill()
 	u.see("2 of 3", "unreachable for", "2/3")
 	u.await("document.querySelectorAll('.nodes .silent').length === 8")
+	u.see("the remaining nodes cannot replace them")
+	u.visit("#/targets")
+	u.see(dead.Name + " is down; reads, writes, scrapes and alerts continue")
+	u.await("!document.body.innerText.includes('missing')")
+	u.visit("#/cluster")
 	if err := dead.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	u.see("3 of 3")
 	u.await("document.querySelectorAll('.nodes .missing, .nodes .silent').length === 0")
+
+	u.expected = append(u.expected, "net::ERR_")
+	f.Nodes[0].Kill()
+	u.see("which serves this page, does not respond")
+	u.wantText("document.querySelector('#outage a:last-child').href", "http://"+dead.Address+"/ui/#/cluster")
 }
 
 // TestRetentionDialogKeepsInput delays the current values, which must not replace what the user has typed.

@@ -33,24 +33,21 @@ func conditionOfChart(t *testing.T, u *user) {
 	u.write("[name=name]", "Full")
 	u.click("Save")
 	u.see("Not saved. Enter a threshold such as 90 %.")
-	u.write("[name=threshold]", "0.9")
-	u.see("The threshold 0.9 % is far below all values in this preview (50 %)")
 	u.write("[name=threshold]", "900")
-	u.see("The threshold 900 % is far above")
+	u.see("The threshold is 900 %. Check its unit.")
 	u.write("[name=threshold]", "57%")
 	u.see("threshold 57 %", "Would not have fired")
 	u.await("document.querySelector('.verdict .alarm') === null")
-	u.seeSaved("max_over_time((fill)[2m:15s]) > 0.57")
+	const comment = " # chart of series, unit ratio, step 15s"
+	u.seeSaved("max_over_time((fill)[2m:15s]) > 0.57" + comment)
 
 	u.write("[name=interval]", "10m")
 	u.write("[name=expr]", `fill{tank=""}`)
-	u.seeSaved(`max_over_time((fill{tank=""})[11m:15s]) > 0.57`)
+	u.seeSaved(`max_over_time((fill{tank=""})[11m:15s]) > 0.57` + comment)
 	u.write("[name=expr]", "100 * fill") // which is no ratio
 	u.click("Save")
 	u.see("Not saved. Enter a threshold such as 0.5 or 20k.")
 	u.write("[name=expr]", "0.1 > fill")
-	u.seeSaved("min_over_time((fill)[11m:15s]) < 0.1")
-	u.await("(document.querySelector('[name=peaks]').click(), true)")
 	u.seeSaved("0.1 > fill")
 
 	u.module("chartrule")
@@ -65,6 +62,75 @@ func conditionOfChart(t *testing.T, u *user) {
 	f(`sum_over_time(fill[$__interval]) * 8`, `sum_over_time(fill[5m]) * 8,number`) // a total
 	f(`sum_over_time(fill[$__interval])/$__interval_s`, `sum_over_time(fill[15s])/15,number`)
 	f(`deriv(fill)`, `deriv(fill),number`) // invalid
+}
+
+func reopenedRules(t *testing.T, u *user) {
+	t.Helper()
+	stored := func(parts ...string) {
+		t.Helper()
+		u.saveRule()
+		text := u.ruleRequest(http.MethodGet, "/rules/console", "")
+		for _, part := range parts {
+			if !strings.Contains(text, part) {
+				t.Errorf("no %q in\n%s", part, text)
+			}
+		}
+	}
+	u.writeCounter("level", time.Now(), 600, 0, 15)
+	u.alertOn(chartAlert{address: inPromQL + "level/1000&unit=ratio", condition: "> 90"}, "Level")
+	stored("max_over_time((level/1000)[2m:15s]) > 0.9 #", "(above 90 %)")
+	u.saveUnchanged("Level", "> 90 %")
+	u.click("Level")
+	u.write("[name=threshold]", "80")
+	u.write("[name=for]", "10m")
+	stored("level/1000 > 0.8 #", "(above 80 %)")
+
+	const typed = "max_over_time((used_bytes)[2m:15s])  >5368709120 # as > 1"
+	u.click("Level")
+	u.write("[name=expr]", typed)
+	stored(typed)
+	u.saveUnchanged("Level", "> 5 GiB")
+	u.click("Level")
+	u.write("[name=threshold]", "1 KiB")
+	stored(strings.Replace(typed, "5368709120", "1024", 1))
+	u.ruleRequest(http.MethodDelete, "/rules/console", "")
+}
+
+func stoppedEvents(t *testing.T, u *user) {
+	t.Helper()
+	now := time.Now().Truncate(time.Second)
+	u.writeCounter("bought,host=busy", now, 1200, 0, 10)
+	u.writeCounter("bought,host=stopped", now, 1200, 600, 10)
+	u.writeCounter("bought,host=closed", now, 90_600, 90_000, 10)
+	got := u.queryAt(u.expressionOfAlert("metric=bought&agg=count", "< 5"), now)
+	if want := fmt.Sprintf(`[{"metric":{"host":"stopped"},"value":[%d,"0"]}]`, now.Unix()); !strings.Contains(got, want) {
+		t.Errorf("too few events: %s, want %s", got, want)
+	}
+	if got := u.queryAt(u.expressionOfAlert("metric=bought&agg=min", "< 5"), now); strings.Contains(got, "host") {
+		t.Errorf("a value that has ended: %s, want no alert", got)
+	}
+}
+
+func conditionsRoundTrip(t *testing.T, u *user) {
+	t.Helper()
+	u.module("chartcondition")
+	u.module("quantity")
+	u.wantNoFinding(seededRandom(t) + `
+		const any = (...choices) => choices[random(choices.length)];
+		for (let i = 0; i < 2000; i++) {
+			const expr = any("x", "(a and b)", "max_over_time((x)[2m:15s])", "x # > 1\n",
+				'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))");
+			const unit = any("number", "ratio", "bytes", "bytespersecond", "seconds", "milliseconds", "persecond");
+			const chart = { kind: any("series", "events", "totals"), unit, step: any(1000, 15000) };
+			const threshold = any(0, random(2000) - 1000) * any(1, 60, 1024, 1e9) / any(1, 100);
+			const comparison = { expr, operator: any(">", ">=", "<", "<=", "==", "!="), threshold };
+			const timing = { interval: any(4000, 60000), pendingFor: any(0, 60000) };
+			const text = chartcondition.writeCondition(chart, comparison, timing);
+			const read = chartcondition.readCondition(text, timing);
+			if (JSON.stringify(read?.comparison) !== JSON.stringify(comparison)) return text;
+			const shown = quantity.writeQuantity(threshold, unit);
+			if (quantity.parseQuantity(shown, unit) !== threshold) return threshold + " as " + shown;
+		}`)
 }
 
 // failingAnalysis stands for an older node behind the same load balancer.
@@ -102,7 +168,7 @@ func (u *user) expressionOfAlert(chart, condition string) string {
 	u.t.Helper()
 	u.alertOn(chartAlert{address: "#/explore?by=host&" + chart, condition: condition}, "High")
 	const saved = "document.querySelector('.threshold code').textContent"
-	u.await(fmt.Sprintf("%s.endsWith(%q)", saved, condition))
+	u.await(fmt.Sprintf("%s.includes(%q)", saved, condition+" #"))
 	expression, err := browser.Evaluate[string](u.page, saved)
 	u.must(err)
 	return expression
@@ -159,7 +225,7 @@ func previewDrawsEvaluations(t *testing.T, u *user) {
 		slot.UnixNano(), slot.Truncate(time.Minute).UnixNano()))
 	u.visit("#/alerts?view=rules&new=alert&expr=sum_over_time(blip[1s])")
 	u.write("[name=threshold]", "50")
-	u.see("Would not have fired", "all values in this preview (1)", "A range of 1 s is shorter than the 1 min")
+	u.see("Would not have fired", "A range of 1 s is shorter than the 1 min")
 	u.write("[name=expr]", "sum_over_time(blip[1m])")
 	u.press(kb.Enter)
 	u.see("Would have fired 1 alert")

@@ -42,7 +42,7 @@ func TestExploreFromEmpty(t *testing.T) {
 	u.visit("#/explore")
 	u.see("Get data in")
 	load(t, p, "first value=1")
-	u.see("of first", "1 line")
+	u.see("first", "1 line")
 
 	load(t, p, "second,host=a value=2") // which the cached names lack
 	u.await("(location.hash = '#/explore?metric=second&by=hots') !== ''")
@@ -84,12 +84,12 @@ func typesAndHelp(t *testing.T, u *user) {
 	u.visit("#/targets") // Explore reads the names of the metrics when it opens
 	u.see("1 up")
 	u.visit("#/explore")
-	u.see("average across series of up by job")
+	u.awaitChart(fieldValues("metric agg"), "up|series_each")
 	u.write("[name=metric]", "jobs_d")
 	u.see("counter · Jobs that <b>ended.")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("rate of jobs_done by job", "counter · Jobs that <b>ended.")
-	u.await("document.querySelector('[href*=\"new=alert\"]').hash.includes('jobs_done%26agg%3Dseries_rate')")
+	u.see("rate of each series of jobs_done", "counter · Jobs that <b>ended.")
+	u.await("document.querySelector('[href*=\"new=alert\"]').hash.includes('jobs_done%26agg%3Dseries_each_rate')")
 
 	u.click("Options")
 	u.write("[name=legend]", "of {{job}}")
@@ -137,7 +137,7 @@ func editOverSeveralLines(t *testing.T, u *user) {
 	enter(u, "")
 	u.see("Line 2, column 39: parse error")
 	u.await("document.querySelector('.layer .is-error').textContent === ')'")
-	u.expected = []string{"status of 400"}
+	u.expected = append(u.expected, "status of 400")
 }
 
 func instantValues(t *testing.T, u *user) {
@@ -166,7 +166,7 @@ func instantValues(t *testing.T, u *user) {
 	u.click("Add a query")
 	u.write("[name=metric-2]", "sessions")
 	u.press(kb.Enter)
-	u.see("3 values")
+	u.see("452 values")
 	for promql, want := range map[string]string{"1/0": "Inf", `"<i>text"`: "<i>text", "latency": "count 3, sum 8"} {
 		table(promql)
 		u.await(fmt.Sprintf("%s.join().trim() === %q", rows, want))
@@ -175,7 +175,7 @@ func instantValues(t *testing.T, u *user) {
 	u.visit("#/explore?mode=promql&promql=" + url.QueryEscape("vector(7)[3m:1m]"))
 	u.click("Show it as a table")
 	u.await(rows + ".length === 3 && document.querySelector('.instant th').textContent === 'Time'")
-	u.expected = []string{"status of 400"}
+	u.expected = []string{"status of 400", "/metrics/latency"} // a histogram has no newest number
 	u.visit("#/explore?view=stat&mode=promql&promql=count(sessions)")
 	u.await("document.querySelector('.stat-tiles dd')?.textContent === '450'")
 }

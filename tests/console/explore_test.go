@@ -15,17 +15,17 @@ import (
 func exploreWithTheKeyboard(t *testing.T, u *user) {
 	t.Helper()
 	u.visit("#/explore")
-	u.see("average across series of demo_cpu_utilization")
+	u.await("document.querySelector('.result h1')?.textContent === 'demo_cpu_utilization'")
 
 	u.write("[name=metric]", "net")
 	u.await("document.querySelector('#choices-metric li')?.textContent === 'demo_network_in'")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("average across series of demo_network_in")
+	u.await("document.querySelector('.result h1')?.textContent === 'demo_network_in'")
 
 	u.write("[name=metric]", "demo_cpu")
 	u.await("document.querySelectorAll('#choices-metric li').length === 1")
 	u.press(kb.ArrowDown + kb.Enter)
-	u.see("average across series of demo_cpu_utilization")
+	u.await("document.querySelector('.result h1')?.textContent === 'demo_cpu_utilization'")
 	u.write("[name=by]", "inst")
 	u.await("document.querySelector('#choices-by li')?.textContent === 'instance'")
 	u.press(kb.ArrowDown + kb.Enter)

@@ -29,6 +29,9 @@ func TestFirstMinutes(t *testing.T) {
 		{"history opens on its whole range", importedHistory},
 		{"lines have their own names and units", drillingDown},
 		{"calendar windows keep their zone", zonesInLinks},
+		{"a saved total follows later imports", laterImport},
+		{"a frozen panel gets another range", frozenPanel},
+		{"a native histogram opens as a quantile", histogramAsQuantile},
 	} {
 		u.run(test.name, func(_ *testing.T, u *user) { test.run(u, p) })
 	}
@@ -93,6 +96,7 @@ func youngHosts(u *user, _ *node.Process) {
 	} {
 		u.openHostsPanel(title)
 		u.awaitChart(legendPeaks, want)
+		u.wantText("/from=|span=/.test(location.hash)", "false")
 	}
 }
 
@@ -124,11 +128,11 @@ func importedHistory(u *user, p *node.Process) {
 	const whole = "2024-03-05|2024-07-09 12:00:01"
 	u.visit("#/metrics")
 	u.click("sales")
-	u.awaitChart(fieldValues("from to"), whole)
+	u.awaitChart(fieldValues("from to"), "oldest|newest")
 	u.click("1h")
 	u.see("No samples in this span")
 	u.click("show the whole range")
-	u.awaitChart(fieldValues("from to"), whole)
+	u.awaitChart(fieldValues("from to"), "oldest|newest")
 	u.visit("#/explore?metric=sales&agg=sum&by=shop")
 	u.awaitChart(legendPeaks, "a: 4, z: 3")
 	u.visit("#/explore?mode=promql&promql=sum(sum_over_time(sales[$__window]))")
@@ -180,12 +184,8 @@ func drillingDown(u *user, p *node.Process) {
 func zonesInLinks(u *user, p *node.Process) {
 	const daily = "metric=sales&agg=sum&from=2024-03-01T00:00Z&to=2024-03-20T00:00Z&window=1d"
 	const inBerlin = "location.hash.includes('zone=Europe%2FBerlin')"
-	moveTo := func(zone string) {
-		u.must(u.page.SetTimeZone(zone))
-		u.visit("")
-	}
-	defer moveTo("")
-	moveTo("Europe/Berlin")
+	defer u.moveTo("")
+	u.moveTo("Europe/Berlin")
 	u.visit("#/dashboards?name=Hosts&span=30d")
 	u.await(panelsLoaded + " && !location.hash.includes('zone')")
 	u.putDashboard(p, "unzoned", "", savedChart{"Sales", daily})
@@ -193,16 +193,12 @@ func zonesInLinks(u *user, p *node.Process) {
 	u.await(inBerlin)
 	u.wantCSV(daily, "2024-03-06T00:00:00.000+01:00,3")
 	u.await(inBerlin)
-	u.click("Save this chart")
-	u.write("[name=dashboard]", "daily")
-	u.write("[name=title]", "Sales")
-	u.press(kb.Enter)
-	u.see("It is on daily")
+	u.saveChart("daily", "Sales")
 	if stored := u.callAPI(http.MethodGet, "/dashboards/daily", ""); !strings.Contains(stored, "zone=Europe%2FBerlin") {
 		u.t.Errorf("the dashboard is %s, want the zone in it", stored)
 	}
 
-	moveTo("America/New_York")
+	u.moveTo("America/New_York")
 	u.wantCSV(daily, "2024-03-05T00:00:00.000-05:00,3")
 	for _, search := range []string{"name=daily", "name=unzoned&zone=Europe/Berlin"} {
 		u.visit("#/dashboards?" + search)

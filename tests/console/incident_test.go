@@ -123,6 +123,27 @@ func (w *world) writeScrape(lines *strings.Builder) {
 		count(series+",le=1", 100)
 		count(series+",le=+Inf", 100)
 	}
+	// Each trio has a gauge, a counter and events for three series, of which only b takes part in the incident.
+	began := !w.incident.IsZero() && !w.next.Before(w.incident)
+	for trio, affected := range map[string]bool{
+		"steady": false, "peaking": w.next.Equal(w.incident), "lasting": began, "ending": began,
+	} {
+		for _, id := range []string{"a", "b", "c"} {
+			level := 1.0
+			if affected && id == "b" {
+				if trio == "ending" {
+					continue
+				}
+				level = 2
+			}
+			write(trio+"_bytes,id="+id, level*1.1*gib)
+			count(trio+"_total,id="+id, level*45)
+			for i := range 6 {
+				at := w.next.Add(time.Duration(i*i) * w.scrape / 100)
+				fmt.Fprintf(lines, "%s_orders,id=%s value=%f %d\n", trio, id, level*40, at.UnixNano())
+			}
+		}
+	}
 	write("node_boot_time_seconds"+ofHost, float64(w.next.Unix())-pick(3600, 10))
 	write("probe_ssl_earliest_cert_expiry"+ofProbe, float64(w.next.Unix())+86400*pick(8, 6))
 	if w.next.Equal(w.incident) {

@@ -27,7 +27,7 @@ func metricsAndQueries(t *testing.T, u *user) {
 	u.write("[type=search]", "NETWORK")
 	u.see("1 of 4 metrics")
 	u.click("demo_network_in")
-	u.see("average across series of demo_network_in")
+	u.await("document.querySelector('.result h1')?.textContent === 'demo_network_in'")
 	u.click("Queries")
 	u.see("0 running on all nodes", "/api/v1/query_range query=", "demo_network_in", "Most total time")
 }

@@ -31,6 +31,7 @@ func TestModules(t *testing.T) {
 	u.run("each function of PromQL has help", helpForFunctions)
 	u.run("windows are those of the API", windowBounds)
 	u.run("tables keep cents", tableNumbers)
+	u.run("conditions are read as they were written", conditionsRoundTrip)
 	u.run("axes", axes)
 	u.run("units", inferredUnits)
 	u.run("names of series", seriesNames)
@@ -88,11 +89,11 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u.click("Add a query")
 	u.write("[name=metric-2]", "memory_bytes")
 	u.press(kb.Enter)
-	u.see("avg of load by host, average across series of memory_bytes", "3 lines", "avg of load: a", "3 GiB")
+	u.see("avg of load by host, memory_bytes", "3 lines", "avg of load: a", "3 GiB")
 	u.click("Add a query")
 	u.write("[name=metric-3]", "orders_total")
 	u.press(kb.Enter)
-	u.see("PromQL rate of orders_total", "4 lines", "1/s")
+	u.see("rate of each series of orders_total", "4 lines", "1/s")
 
 	// What is downloaded has all lines, and nothing that a spreadsheet runs.
 	u.await(
@@ -105,12 +106,12 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u.must(err)
 	if lines := strings.Split(saved, "\r\n"); len(lines) < 7 ||
 		lines[0] != "time,avg of load: =b,avg of load: a,"+
-			"average across series of memory_bytes,PromQL rate of orders_total" {
+			"memory_bytes,rate of each series of orders_total" {
 		t.Errorf("saved is %.400q", saved)
 	}
 
 	u.click("Remove query 1")
-	u.see("average across series of memory_bytes, PromQL rate of orders_total", "2 lines")
+	u.see("memory_bytes, rate of each series of orders_total", "2 lines")
 	u.visit("#/explore?metric=load&also=" + "metric%3Dnosuch")
 	u.see("1 line", "There is no metric nosuch")
 	u.expected = []string{"status of 404"}

@@ -46,6 +46,8 @@ func TestRules(t *testing.T) {
 	u.run("a thousand rules", manyRules)
 	u.run("the preview draws the group's evaluations", previewDrawsEvaluations)
 	u.run("the condition of a chart", conditionOfChart)
+	u.run("a reopened rule has its condition", reopenedRules)
+	u.run("events that stop count as 0", stoppedEvents)
 	u.run("failing analysis", failingAnalysis)
 	u.run("the rule of a chart sees a late sample", lateSample)
 	u.run("expressions", ruleExpressions)

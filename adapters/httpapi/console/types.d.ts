@@ -16,6 +16,9 @@ interface Query {
   window: string;
   top: string;
   view: string;
+  zone: string;
+  /** Of the samples, for the span "all". The copies of a chart share this object, and no URL has it. */
+  extent: Partial<TimeRange>;
   /** Set by a dashboard that has resolved a relative start into from. */
   relative?: boolean;
 }

@@ -13,4 +13,5 @@ var Rules string
 
 // Watched is a query with a series for each host that the rules watch, also if it is down.
 const Watched = `group by (instance) (node_uname_info or ALERTS{alertname="HostDown"}` +
-	` or (up == 0 and on (job, instance) present_over_time(node_uname_info[1d])))`
+	` or (up == 0 and on (job) present_over_time(node_uname_info[1d])` +
+	` unless on (job, instance) last_over_time(instance:is_host[15m]) == 0))`

@@ -49,6 +49,7 @@ var views = []view{
 	{"metric-list", "#/metrics", shows("user_id"), false},
 	{"metrics", "#/metrics?metric=shop_requests_total", shows("user_id"), true},
 	{"alerts", "#/alerts", shows("HostDown") + " && " + shows("silenced"), true},
+	{"history", "#/alerts?view=history&span=15m", shows("HostDown"), false},
 	{"silences", "#/alerts?view=silences", shows("Disks are being replaced"), false},
 	{"rules", "#/alerts?view=rules", shows("HighLoad"), false},
 	{"rule", "#/alerts?view=rules&file=api/hosts&group=hosts&rule=HighLoad", shows("have fired"), true},

@@ -1,6 +1,7 @@
 // What the views of alerts and silences show, kept up to date by polling.
 
 import { health, now, request } from "./api.js";
+import { countWatchedHosts } from "./alerthosts.js";
 import { loadAlerts } from "./alertlist.js";
 import { el, every } from "./dom.js";
 import { moment } from "./format.js";
@@ -24,6 +25,7 @@ export class AlertFeed {
   silences = null; // by ID, in the API's order; null unless they are known
   silencesFailure = null;
   hosts = new Set(); // the instances that the Hosts dashboard has
+  watchedHosts; // as of countWatchedHosts
   #alertProblems = [];
   #healthProblems = [];
   #trial = [];
@@ -57,6 +59,7 @@ export class AlertFeed {
       loadAlerts(signal), request("/api/v2/silences", { signal, deadline: 20 }), health({ signal, deadline: 20 }),
       this.#loadHosts(),
     ]);
+    this.watchedHosts = await countWatchedHosts(loaded.value?.groups, signal);
     if (poll < this.#applied) return; // it may predate a change that the page already shows
     this.#applied = poll;
     this.silencesFailure = silences.reason ?? null;

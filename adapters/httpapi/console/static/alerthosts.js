@@ -1,16 +1,46 @@
 // @ts-check
-// The button that installs the alerts for hosts, as `raftmetrics rules add-host-alerts` does.
+// The button that installs the alerts for hosts, as `raftmetrics rules add-host-alerts` does, and what they watch.
 
 import { request } from "./api.js";
 import { dialog, el } from "./dom.js";
+import { fetchHostStates } from "./hosttable.js";
+import { counted } from "./pager.js";
 import { rulesAddress } from "./rulelinks.js";
+import { apiFolder } from "./rulestore.js";
 
 const file = "host-alerts";
 const path = `/rules/${file}`;
 
+/** hostAlertsFile is the name of their file in /api/v1/rules. */
+export const hostAlertsFile = apiFolder + file;
+
+/**
+ * countWatchedHosts returns undefined unless the groups include the host alerts, and NaN if its query fails.
+ * @param {{ file: string }[] | undefined} groups
+ * @param {AbortSignal} signal
+ */
+export async function countWatchedHosts(groups, signal) {
+  if (!groups?.some((group) => group.file === hostAlertsFile)) return undefined;
+  return fetchHostStates({ signal, deadline: 3 }).then(({ length }) => length, () => NaN);
+}
+
+/**
+ * watchesNoHost reports whether the host alerts are installed, and not known to watch a host.
+ * @param {number | undefined} hosts
+ */
+export const watchesNoHost = (hosts) => hosts !== undefined && !(hosts > 0);
+
+/** @param {number | undefined} hosts */
+export function watchedHostsNotice(hosts) {
+  if (hosts === undefined) return false;
+  if (hosts > 0) return el("p", { class: "note" }, `Host alerts watch ${counted(hosts, "host")} with node_exporter.`);
+  return el("p", { class: "alarm" }, hosts === 0 ? "Host alerts watch no host: they need node_exporter's metrics." :
+    "The hosts that the host alerts watch could not be counted.");
+}
+
 /** @param {string} [kind] the class of the button */
 export function hostAlertsButton(kind) {
-  return el("button", { type: "button", class: kind, onclick }, "Add host alerts");
+  return el("button", { type: "button", class: kind, title: "They need node_exporter", onclick }, "Add host alerts");
 }
 
 /** @param {Event} event */

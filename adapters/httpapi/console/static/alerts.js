@@ -4,7 +4,8 @@ import { nodeURL, quote, url } from "./api.js";
 import { AlertCard } from "./alertcard.js";
 import { noReceiverNotice } from "./alertdelivery.js";
 import { AlertFeed } from "./alertfeed.js";
-import { hostAlertsButton } from "./alerthosts.js";
+import { alertHistory } from "./alerthistory.js";
+import { hostAlertsButton, watchedHostsNotice, watchesNoHost } from "./alerthosts.js";
 import { countOf, isSuppressed, naturalOrder, severityRank, tally } from "./alertlist.js";
 import { el, options, snippet } from "./dom.js";
 import { tags } from "./format.js";
@@ -17,7 +18,10 @@ import { silences } from "./silences.js";
 const allOpenMax = 2; // cards. Of more, only the first is open, so that the others are in sight.
 const cardsAtFirst = 100;
 
-const views = [["", "Active", activeAlerts], ["silences", "Silences", silences], ["rules", "Rules", rules]];
+const views = [
+  ["", "Active", activeAlerts], ["history", "History", alertHistory], ["silences", "Silences", silences],
+  ["rules", "Rules", rules],
+];
 
 const states = [
   ["", "All states", () => true],
@@ -73,7 +77,8 @@ function activeAlerts(root, parameters, signal) {
   };
   const show = () => {
     const caveat = feed.alerts?.some((alert) => alert.silencedBy.length > 0) && feed.silenceCaveat();
-    patch(problems, feed.problemList(), deliveryNotice(feed), caveat, receiver !== "" &&
+    patch(problems, feed.problemList(), deliveryNotice(feed), watchedHostsNotice(feed.watchedHosts), caveat,
+      receiver !== "" &&
       el("p", {}, `Only alerts for the receiver ${receiver} are shown. `, el("a", { href: "#/alerts" }, "Show all")));
     patch(note, summary(feed));
     if (feed.alerts === null) return;
@@ -160,6 +165,7 @@ function placeholder(feed) {
   if (feed.notifiesNobody) {
     return el("p", { class: "state poor" }, "No alerts are firing, but nobody would be notified.");
   }
+  if (watchesNoHost(feed.watchedHosts)) return el("p", { class: "state poor" }, "No alerts are firing.");
   if (feed.restricted) return el("p", { class: "state good" }, "No alerts of these series are firing.");
   return el("p", { class: "state good" }, "No alerts are firing or pending.");
 }

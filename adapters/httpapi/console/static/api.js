@@ -16,13 +16,25 @@ export class RequestError extends Error {
   }
 }
 
-export function setToken(token) {
-  sessionStorage.setItem(tokenKey, token);
+// setToken stores the token for this tab, or with stay for all tabs until forgetToken.
+export function setToken(token, { stay = false } = {}) {
+  (stay ? sessionStorage : localStorage).removeItem(tokenKey);
+  (stay ? localStorage : sessionStorage).setItem(tokenKey, token);
 }
+
+export function forgetToken() {
+  for (const storage of [sessionStorage, localStorage]) storage.removeItem(tokenKey);
+}
+
+const storedToken = () => sessionStorage.getItem(tokenKey) ?? localStorage.getItem(tokenKey);
+export const isSignedIn = () => storedToken() !== null;
+
+// A sign-out in another tab must not leave data on this one's screen.
+addEventListener("storage", ({ key }) => key === tokenKey && !isSignedIn() && location.reload());
 
 function token() {
   const local = ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname);
-  return sessionStorage.getItem(tokenKey) ?? (local ? developmentToken : "");
+  return storedToken() ?? (local ? developmentToken : "");
 }
 
 // url returns path with parameters, which are [name, value] pairs. Empty values are omitted.

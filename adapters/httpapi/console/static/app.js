@@ -1,6 +1,6 @@
 // The frame around the pages: which one is shown, the header, the theme and the token.
 
-import { now, setToken } from "./api.js";
+import { forgetToken, isSignedIn, now, setToken } from "./api.js";
 import { announce, dialog, el, field } from "./dom.js";
 import { alerts } from "./alerts.js";
 import { cluster } from "./cluster.js";
@@ -8,10 +8,11 @@ import { dashboards } from "./dashboards.js";
 import { explore } from "./explore.js";
 import { showStatus } from "./header.js";
 import { metrics } from "./metrics.js";
+import { showOutage } from "./outage.js";
 import { overview } from "./overview.js";
 import { queries } from "./queries.js";
 import { silenceLink } from "./silences.js";
-import { refresh, watch } from "./status.js";
+import { refresh, status, watch } from "./status.js";
 import { targets } from "./targets.js";
 import { preferredZone, useZone } from "./zone.js";
 
@@ -59,6 +60,7 @@ let clockOffset = 0;
 function onStatus() {
   const { alerts, targets, cluster: health } = links;
   showStatus(document.getElementById("health"), { alerts, targets, health });
+  showOutage(document.getElementById("outage"), status.health);
   const before = clockOffset;
   clockOffset = now() - Date.now();
   if (Math.abs(clockOffset - before) > 1000) reopen(); // the page showed the time ranges of a wrong clock
@@ -66,23 +68,34 @@ function onStatus() {
 
 let declined = false; // the dialog was closed without a token, so that only the key opens it again
 
-// promptForToken opens a dialog for the token, which is stored until the tab is closed.
+// promptForToken opens a dialog to enter a token, or to sign out.
 function promptForToken() {
   if (document.querySelector("dialog[open]") !== null) return;
   const input = el("input", {
     type: "password", autocomplete: "current-password", required: true,
     pattern: "[ -~]*", title: "A token consists of ASCII characters.",
   });
-  declined = true;
-  const onSubmit = () => {
-    declined = false;
-    setToken(input.value.trim());
+  const stay = el("input", { type: "checkbox", name: "stay" });
+  const signOut = () => {
+    forgetToken();
+    close();
     refresh();
     reopen();
   };
-  dialog({ title: "Which token?", action: "Use it", onSubmit },
-    el("p", {}, "Enter this node's AUTH_TOKEN, or a token of its TOKENS_FILE. This tab stores it until it is closed."),
-    field("Token", input));
+  declined = true;
+  const onSubmit = () => {
+    declined = false;
+    setToken(input.value.trim(), { stay: stay.checked });
+    refresh();
+    reopen();
+  };
+  const { close } = dialog({ title: "Which token?", action: "Use it", onSubmit },
+    el("p", {}, "Enter this node's AUTH_TOKEN, or a token of its TOKENS_FILE."),
+    field("Token", input),
+    el("label", { class: "choice" }, stay, "Stay signed in on this browser"),
+    el("p", { class: "soft" }, "Then links in notifications open without asking, and the browser keeps the token on " +
+      "its disk until you sign out. Otherwise this tab keeps it until it is closed."),
+    isSignedIn() && el("p", {}, el("button", { type: "button", class: "quiet", onclick: signOut }, "Sign out")));
 }
 
 function skipToContent(event) {

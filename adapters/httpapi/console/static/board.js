@@ -3,11 +3,12 @@
 import { now } from "./api.js";
 import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
-import { isMonitored, wholeRange, youngRange } from "./fit.js";
+import { isMonitored, metricsIn, wholeRange, youngRange } from "./fit.js";
 import { milliseconds, moment } from "./format.js";
+import { HostTable } from "./hosttable.js";
 import { Panel, loadPanels } from "./panel.js";
 import { picker } from "./picker.js";
-import { dependsOnZone, hasRange, moves, queries, read } from "./query.js";
+import { dependsOnZone, hasRange, iso, moves, queries, range, read } from "./query.js";
 import { sameChart } from "./saved.js";
 import { metricsOf, namesAllMetrics } from "./selector.js";
 import { canRefresh, timeRange, zoomed } from "./times.js";
@@ -26,6 +27,7 @@ export class Board {
     this.note = el("span", { class: "soft" });
     this.controls = el("div", { class: "board-controls" });
     this.grid = el("div", { class: "panels" });
+    this.hosts = dashboard.listsHosts ? new HostTable() : null;
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
     const copy = () => createDashboard(dashboard, this.parameters);
     const action = this.editor?.toggle ??
@@ -57,6 +59,7 @@ export class Board {
     this.panels.forEach((panel, i) => this.editor?.equip(panel, i));
     const none = el("p", { class: "note" }, "This dashboard has no panels.");
     this.grid.replaceChildren(...(this.panels.length > 0 ? rowsOf(this.panels) : [none]));
+    if (this.hosts !== null) this.grid.firstChild.after(this.hosts.root);
     if (this.panels.length === 0) this.editor.setEditing(true);
     this.show(this.parameters);
   }
@@ -112,7 +115,7 @@ export class Board {
   selectPanels() {
     this.loaded = false;
     for (const panel of this.panels) {
-      panel.select(this.chosen, this.override ?? this.fitted);
+      panel.select(this.chosen, this.override, this.fitted);
       panel.showRange(this.differ && this.override === null);
     }
   }
@@ -129,13 +132,20 @@ export class Board {
     const at = now();
     if (this.automatic) await this.fit(signal);
     if (signal.aborted || (this.showsHistory && this.loaded)) return;
-    await loadPanels(this.panels, signal);
+    await this.loadHosts(signal); // first, because it moves the charts
+    if (!signal.aborted) await loadPanels(this.panels, signal);
     if (signal.aborted) return;
     this.loaded = true;
     const state = this.showsHistory ? "no samples since" : "loaded";
     const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
     this.note.textContent = `${this.editor === null ? "built in · " : ""}${state} ${time} ${zoneName()}`;
     this.note.classList.toggle("problem", this.showsHistory);
+  }
+
+  loadHosts(signal) {
+    const time = iso(Math.min(range(this.shownTime).to, now()));
+    const kept = [...this.parameters].filter(([name]) => ["span", "from", "to", "refresh"].includes(name));
+    return this.hosts?.load({ signal, time, instances: this.chosen.get("instance") }, kept);
   }
 
   // fit updates the automatic range. If that fails the range stays, and the panels show what is wrong with the node.
@@ -162,7 +172,9 @@ export class Board {
     const { span } = this.time;
     if (needs === undefined) return youngRange(all.flatMap(metricsOf), span, signal);
     const mayShowHistory = this.showsHistory || !this.loaded;
-    if (mayShowHistory && !await isMonitored(needs, span, signal)) return wholeRange([needs], signal);
+    if (mayShowHistory && !await isMonitored(needs, span, signal)) {
+      return wholeRange(await metricsIn(read(`metric=${needs}`), signal), signal);
+    }
     return youngRange([needs], span, signal);
   }
 

@@ -44,7 +44,15 @@ const swapUsed = `(${swapTotal} - ${of("node_memory_SwapFree_bytes")}) / clamp_m
 const pressure = (resource) => rate(`node_pressure_${resource}_waiting_seconds_total`);
 const leastAvailable = `min_over_time(${of("node_memory_MemAvailable_bytes")}[$__rate_interval])`;
 
+// hostUsage has the columns of the table of hosts.
+export const hostUsage = {
+  cpu: cpuBusy,
+  memory: `max by (instance) (1 - ${of("node_memory_MemAvailable_bytes")} / ${of("node_memory_MemTotal_bytes")})`,
+  disk: `topk by (instance) (1, ${filesystemUsed})`,
+};
+
 const hosts = {
+  listsHosts: true,
   name: "Hosts",
   needs: "node_uname_info",
   variables: instanceOf("node_uname_info"),

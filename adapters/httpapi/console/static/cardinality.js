@@ -15,7 +15,9 @@ export function cardinalityAddress({ metric, label, ended }) {
   return url("#/metrics", [["metric", metric], ["label", label], ["ended", ended ? "true" : ""]]);
 }
 
-export const chartAddress = (metric) => address({ ...read(""), metric, agg: functionFor(metric) });
+export function chartAddress(metric, type) {
+  return address({ ...read(""), zone: "", metric, agg: functionFor(metric, type) });
+}
 
 // bars shows links with counts, which are in descending order, as parts of the greatest.
 export function bars(rows) {

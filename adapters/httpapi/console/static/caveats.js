@@ -39,16 +39,16 @@ export async function caveatsOf(query, signal) {
 async function ofForm(query, signal) {
   const { agg, metric } = query;
   const { interval, regular, notCounter } = spacingOf(query);
-  if (["series_sum", "series_avg"].includes(agg) && await hasDeltas(query, signal)) {
+  if (["series_each", "series_sum", "series_avg"].includes(agg) && await hasDeltas(query, signal)) {
     return [`${metric} is stored as deltas, and this function takes the running totals of recently active series. ` +
       "For what happened in each window, choose sum."];
   }
-  if (notCounter && ["increase", "rate", "series_rate"].includes(agg)) {
+  if (notCounter && ["increase", "rate", "series_rate", "series_each_rate"].includes(agg)) {
     return [`${metric} does not grow like a counter, which ${labelOf(agg)} expects. For events choose sum or count.`];
   }
-  if (isAcrossSeries(query) && agg !== "series_rate" && interval > 0 && !regular) {
+  if (/^series_(each|sum|avg|count)$/.test(agg) && interval > 0 && !regular) {
     return [`${metric} has samples at irregular times, and this function counts each series once. ` +
-      `To include every event, choose ${agg.replace("series_", "")}.`];
+      `To include every event, choose ${agg === "series_each" ? "sum or count" : agg.replace("series_", "")}.`];
   }
   if (query.view === "" && isAggregate(query) && (regular || agg === "rate") && widthOf(windowOf(query)) < interval) {
     const effect = agg === "rate" ? "rates look too high" : "a value may cover only some of the series";

@@ -1,13 +1,16 @@
 // @ts-check
 // Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
 
+import { eventTotal } from "./chartcondition.js";
 import { milliseconds, units } from "./format.js";
+import { metricNames } from "./lexer.js";
+import { fetchMetadata } from "./metadata.js";
 import { addsOverTime, analyzeQuery, comparesSamples } from "./queryanalysis.js";
 import { spans } from "./range.js";
-import { expand } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
+import { current, promqlOf } from "./translate.js";
 import { unitOf } from "./unit.js";
-import { widthOf, windowOf, windows } from "./windows.js";
+import { fillVariables, widthOf, windowOf, windows } from "./windows.js";
 
 /**
  * @typedef {object} Watched
@@ -15,6 +18,9 @@ import { widthOf, windowOf, windows } from "./windows.js";
  * @property {string} unit
  * @property {number} step the milliseconds between the values that the rule must look at to miss none
  * @property {number} total the milliseconds that each value adds up, or 0 if it is no total
+ * @property {string} kind "totals" of events, which are 0 without any; other values of "events", which have gaps; or
+ *   "series"
+ * @property {boolean} [isOperand] whether a comparison can follow expr as it is
  */
 
 const totalWidth = 5 * units.m;
@@ -34,12 +40,30 @@ export async function watchedOf(chart) {
   if (failure !== undefined) throw failure;
   const analysis = await analyzeQuery(query);
   const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
+  const isGauge = query.mode === "form" && query.agg === "series_each" && query.window === "auto";
+  let source = promql;
+  if (query.mode === "form") source = (isGauge ? current : promqlOf)({ ...query, window });
+  const expr = fillVariables(source, query, { step: widthOf(window) });
+  const total = addsOverTime(query, analysis) ? widthOf(window) : 0;
+  const hasGaps = !spacingOf(query).regular && source.includes("__window") && widthOf(window) < totalWidth;
+  const otherKind = hasGaps && total === 0 ? "events" : "series";
   return {
-    expr: expand({ ...query, window }, { step: widthOf(window) }),
+    expr,
+    kind: total > 0 && await addsEvents(expr) ? "totals" : otherKind,
     unit: unitOf(chart, analysis),
     step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
-    total: addsOverTime(query, analysis) ? widthOf(window) : 0,
+    total,
   };
+}
+
+/**
+ * addsEvents reports whether an expression sums or counts the samples of a metric that is not declared a gauge.
+ * @param {string} expr
+ */
+async function addsEvents(expr) {
+  if (!eventTotal.test(expr)) return false;
+  const [metric] = metricNames(expr);
+  return metric === undefined || (await fetchMetadata(undefined, metric))(metric).type !== "gauge";
 }
 
 /**

@@ -15,7 +15,8 @@ export function cluster(main, query, signal) {
   figures.append(el("p", { class: "note" }, "Loading…"));
   watch(signal, () => {
     const { value, failure } = status.health;
-    update(problems, failure ? failed("The health", failure) : problemList(value?.problems));
+    const others = value?.problems?.filter(({ code }) => code !== "nodes_silent"); // which is above every page
+    update(problems, failure ? failed("The health", failure) : problemList(others));
   });
   const grid = el("div", { class: "scroll" });
   const key = el("p", { class: "key" });

@@ -1,96 +1,161 @@
 // @ts-check
-// The fields that make a condition of an expression: a threshold in the unit of its values, and for the values of a
-// chart, whether those between two evaluations count.
+// The fields for the operator and the threshold of a rule, in the unit of its values. They complete an expression that
+// has no condition, and mirror the comparison at the end of one that has.
 
 import { analyze } from "./analysis.js";
+import { writeCondition } from "./chartcondition.js";
 import { el, field, options } from "./dom.js";
 import { duration } from "./format.js";
 import { skeleton } from "./lexer.js";
-import { notationOf, parseQuantity } from "./quantity.js";
-import { operandOf, withPeaks } from "./ruleexpr.js";
+import { notationOf, parseQuantity, writeQuantity } from "./quantity.js";
+import { operandOf, parseDuration, withComparison } from "./ruleexpr.js";
+import { operators, summaryOf, updateSummary } from "./rulesummary.js";
 import { unitOfExpression } from "./unit.js";
 
 /**
  * @typedef {import("./analysis.js").Analysis} Analysis
- * @typedef {{ operator: string, threshold: string, peaks: boolean }} Typed
+ * @typedef {import("./analysis.js").Comparison} Comparison
+ * @typedef {{ expr: string, for?: string }} Rule
+ * @typedef {object} Typed
+ * @property {string} operator
+ * @property {string} threshold
+ * @property {import("./rulesummary.js").Summary} summary the last one that was proposed
+ * @typedef {object} Outcome
+ * @property {string} expr to save
+ * @property {Comparison} comparison as the fields have it
+ * @property {boolean} isNeeded whether the rule cannot do without a threshold
+ * @property {string} [advice] undefined if the expression takes no threshold
  */
-
-const operators = [[">", "above"], [">=", "at least"], ["<", "below"], ["<=", "at most"], ["==", "equal to"],
-  ["!=", "other than"]];
 
 export class Condition {
   /**
    * @param {import("./chartrule.js").Watched | undefined} chart what the rule is made from
+   * @param {(name: string, change: (text: string) => string) => void} edit changes another field of the form
    * @param {Typed} typed
    */
-  constructor(chart, typed = { operator: ">", threshold: "", peaks: chart !== undefined }) {
+  constructor(chart, edit, typed = { operator: ">", threshold: "", summary: { text: "", ending: "" } }) {
     this.chart = chart;
-    this.turn = 0;
-    this.operator = el("select", { name: "operator" }, options(operators, typed.operator));
+    this.edit = edit;
+    this.summary = typed.summary;
+    this.leads = false; // the fields were edited after the expression
+    this.mirrors = false;
+    this.operator = el("select", { name: "operator" }, options(Object.entries(operators), typed.operator));
     this.threshold = el("input", { name: "threshold", autocomplete: "off", value: typed.threshold });
-    this.peaks = el("input", { name: "peaks", type: "checkbox", checked: typed.peaks });
-    this.label = el("span");
+    this.label = el("span", {}, "Threshold");
     this.advice = el("p");
     this.saved = el("code");
     this.fields = el("fieldset", { disabled: true }, this.advice,
       el("div", { class: "row" }, field("Fire when it is", this.operator), field(this.label, this.threshold)));
-    this.root = el("div", { class: "threshold", hidden: true }, this.fields,
-      chart && el("label", { class: "peaks" }, this.peaks, "Also fire for a peak between two evaluations"),
+    this.root = el("div", { class: "threshold" }, this.fields,
       el("details", {}, el("summary", {}, "The expression that is saved"), this.saved));
   }
 
   /** @returns {Typed} */
   read() {
-    return { operator: this.operator.value, threshold: this.threshold.value, peaks: this.peaks.checked };
+    return { operator: this.operator.value, threshold: this.threshold.value, summary: this.summary };
+  }
+
+  /** @param {string} name of the field that the user has changed */
+  noteInput(name) {
+    if (["expr", "operator", "threshold"].includes(name)) this.leads = name !== "expr";
   }
 
   /**
    * apply adapts the fields to a rule. It returns the expression to save and the unit of its values. lacking says what
    * the user has yet to enter. It throws if the node cannot analyze the expression.
-   * @param {{ expr: string }} rule
+   * @param {() => Rule} readRule
    * @param {number} interval of its group, in milliseconds
    * @returns {Promise<{ expr: string, unit?: string, lacking: string }>} a recording rule has only a chart's unit
    */
-  async apply(rule, interval) {
-    const turn = ++this.turn;
-    if (!("alert" in rule) || rule.expr === "") {
-      this.root.hidden = this.fields.disabled = true;
-      return { expr: rule.expr, unit: this.chartUnitFor(rule.expr), lacking: "" };
+  async apply(readRule, interval) {
+    const typed = readRule().expr;
+    const analysis = typed !== "" && "alert" in readRule() ? await analyze(typed) : undefined;
+    const rule = readRule();
+    if (rule.expr !== typed) return this.apply(readRule, interval);
+    this.root.hidden = !("alert" in rule);
+    if (this.root.hidden || analysis === undefined) {
+      this.show("", "", undefined);
+      return { expr: typed, unit: this.chartOf(typed)?.unit, lacking: "" };
     }
-    const analysis = await analyze(rule.expr);
-    const unit = this.chartUnitFor(rule.expr, analysis.comparison?.expr) ?? unitOfExpression(analysis);
-    const asks = !analysis.filters || (this.chart !== undefined && analysis.comparison === undefined);
-    const text = asks ? this.threshold.value.trim() : "";
-    const threshold = parseQuantity(text, unit);
-    const needed = text !== "" || (this.chart !== undefined && !analysis.filters);
-    const lacking = needed && Number.isNaN(threshold) ? `Enter a threshold such as ${notationOf(unit).example}.` : "";
-    const result = { expr: this.compose(rule.expr, analysis, threshold, interval), unit, lacking };
-    if (turn === this.turn) this.show(result, asks, this.adviceOn(rule.expr, analysis));
-    return result;
+    const unit = this.unitOf(rule, analysis);
+    if (this.mirrors && !analysis.comparison && !this.leads) this.threshold.value = ""; // it went with the comparison
+    this.mirrors = analysis.comparison !== undefined;
+    const { expr, comparison, isNeeded, advice } = analysis.comparison ?
+      this.mirror(typed, analysis.comparison, unit) : this.complete(rule, analysis, unit, interval);
+    this.show(expr, unit, advice);
+    if (this.chart !== undefined) this.propose(summaryOf(comparison, unit));
+    const lacks = isNeeded && Number.isNaN(comparison.threshold);
+    return { expr, unit, lacking: lacks ? `Enter a threshold such as ${notationOf(unit).example}.` : "" };
   }
 
   /**
-   * The chart's unit lasts while only labels and ranges are edited.
+   * An expression is the chart's while only its labels and ranges are edited.
    * @param {string} expr
-   * @param {string} compared the part of it that is compared with a number
    */
-  chartUnitFor(expr, compared = expr) {
-    const { chart } = this;
-    return chart && [expr, compared].map(skeleton).includes(skeleton(chart.expr)) ? chart.unit : undefined;
+  chartOf(expr) {
+    return this.chart && skeleton(expr) === skeleton(this.chart.expr) ? this.chart : undefined;
   }
 
   /**
-   * @param {string} expr
+   * @param {Rule} rule
    * @param {Analysis} analysis
-   * @param {number} threshold NaN for none
-   * @param {number} interval
    */
-  compose(expr, analysis, threshold, interval) {
-    const typed = { expr: operandOf(expr, analysis), operator: this.operator.value, threshold };
-    if (this.chart !== undefined && this.peaks.checked && interval > 0) {
-      return withPeaks(analysis.comparison ?? typed, { interval, step: this.chart.step });
+  unitOf({ expr }, analysis) {
+    const chart = this.chartOf(expr) ?? this.chartOf(analysis.comparison?.expr ?? expr);
+    return chart?.unit ?? unitOfExpression(analysis);
+  }
+
+  /**
+   * mirror keeps the fields equal to the comparison in an expression.
+   * @param {string} typed
+   * @param {Comparison} written
+   * @param {string} unit
+   * @returns {Outcome}
+   */
+  mirror(typed, written, unit) {
+    const isEditable = withComparison(typed, written) !== undefined;
+    if (!this.leads || !isEditable) {
+      this.operator.value = written.operator;
+      const text = writeQuantity(written.threshold, unit);
+      if (this.threshold.value !== text) this.threshold.value = text;
+      return { expr: typed, comparison: written, isNeeded: false, advice: isEditable ? "" : undefined };
     }
-    return Number.isNaN(threshold) ? expr : `${typed.expr} ${typed.operator} ${threshold}`;
+    const threshold = parseQuantity(this.threshold.value, unit);
+    const comparison = { ...written, operator: this.operator.value, threshold };
+    const expr = (!Number.isNaN(threshold) && withComparison(typed, comparison)) || typed;
+    this.edit("expr", () => expr);
+    return { expr, comparison, isNeeded: true, advice: "" };
+  }
+
+  /**
+   * complete adds the fields' comparison to an expression that has none.
+   * @param {Rule} rule
+   * @param {Analysis} analysis
+   * @param {string} unit
+   * @param {number} interval
+   * @returns {Outcome}
+   */
+  complete(rule, analysis, unit, interval) {
+    const chart = this.chartOf(rule.expr);
+    const asks = !analysis.filters || chart !== undefined;
+    if (!asks) this.threshold.value = "";
+    const text = this.threshold.value.trim();
+    const operand = chart?.isOperand && rule.expr === chart.expr ? rule.expr : operandOf(rule.expr, analysis);
+    const comparison = { expr: operand, operator: this.operator.value, threshold: parseQuantity(text, unit) };
+    const isNeeded = text !== "" || (this.chart !== undefined && !analysis.filters);
+    let { expr } = rule;
+    if (chart && isNeeded && interval > 0) {
+      expr = writeCondition(chart, comparison, { interval, pendingFor: parseDuration(rule.for) });
+    } else if (!Number.isNaN(comparison.threshold)) {
+      expr = `${operand} ${comparison.operator} ${comparison.threshold}`;
+    }
+    return { expr, comparison, isNeeded, advice: asks ? this.adviceOn(rule.expr, analysis) : undefined };
+  }
+
+  /** @param {import("./rulesummary.js").Summary} summary */
+  propose(summary) {
+    this.edit("summary", (text) => updateSummary(text, this.summary, summary));
+    this.summary = summary;
   }
 
   /**
@@ -100,20 +165,19 @@ export class Condition {
   adviceOn(expr, { filters }) {
     if (this.chart === undefined || filters) return "Without a threshold, each series fires whenever it has a value.";
     if (this.chart.total === 0 || expr !== this.chart.expr) return "";
-    return `Each value is the total of the last ${duration(this.chart.total)}, as the preview shows it. ` +
-      "Without samples in that time there is no value, and no alert.";
+    const empty = this.chart.kind === "totals" ? "it is 0 for each group of the last day" : "there is no alert";
+    return `Each value is the total of the last ${duration(this.chart.total)}. Without samples in that time, ${empty}.`;
   }
 
   /**
-   * @param {{ expr: string, unit: string }} result
-   * @param {boolean} asks whether the expression takes a threshold
-   * @param {string} advice
+   * @param {string} expr
+   * @param {string} unit
+   * @param {string | undefined} advice
    */
-  show({ expr, unit }, asks, advice) {
+  show(expr, unit, advice) {
     const { symbol, example } = notationOf(unit);
-    this.root.hidden = !asks && this.chart === undefined;
-    this.fields.hidden = this.fields.disabled = !asks;
-    this.advice.textContent = advice;
+    this.fields.disabled = advice === undefined;
+    this.advice.textContent = advice ?? "";
     this.label.textContent = symbol === "" ? "Threshold" : `Threshold (${symbol})`;
     this.threshold.placeholder = `such as ${example}`;
     this.saved.textContent = expr;

@@ -3,11 +3,10 @@
 import { now } from "./api.js";
 import { el } from "./dom.js";
 import { markError } from "./editor.js";
-import { overRange, wholeRange } from "./fit.js";
+import { metricsIn, overAllData, wholeRange } from "./fit.js";
 import { duration } from "./format.js";
 import { missing } from "./missing.js";
 import { address, expand, hasInput, queries, range } from "./query.js";
-import { metricsOf } from "./selector.js";
 
 // explain returns a paragraph for each query of a chart that needs one. It marks parse errors in the form's editors.
 export async function explain(chart, { all, results }, { form, suggestions, signal }) {
@@ -43,13 +42,12 @@ function failed(chart, query, { message }, editor) {
 // pointToSamples links to the whole range of a query's metrics. PromQL may filter samples away, so it gets the link
 // only if they are all outside the chart's range.
 async function pointToSamples(chart, query, signal) {
-  const ends = await wholeRange(metricsOf(query), signal);
+  const ends = query.mode === "sql" ? null : await wholeRange(await metricsIn(query, signal), signal);
   if (ends === null) return false;
-  const whole = overRange(chart, ends);
-  const [shown, stored] = [chart, whole].map(range);
+  const [shown, stored] = [chart, ends].map(range);
   if (query.mode !== "form" && stored.from <= shown.to && stored.to >= shown.from) return false;
   const hasFilters = query.mode === "form" && query.filters.length > 0;
-  const href = address(whole);
+  const href = address(overAllData(chart));
   return el("p", { class: "note" }, `No samples${hasFilters ? " with these tags" : ""} `,
     `${chart.view === "" ? "in this span" : "at this time"}. `,
     `The newest is ${duration(Math.max(0, now() - stored.to))} old: `, el("a", { href }, "show the whole range"));

@@ -5,11 +5,12 @@ import { needsSingleDeltas } from "./caveats.js";
 import { csvButton, isDaily } from "./csv.js";
 import { copyButton, el, every, keepFocus } from "./dom.js";
 import { explain } from "./explain.js";
-import { historyOf } from "./fit.js";
+import { hasDates, historyOf, measureExtent, withQuantiles } from "./fit.js";
 import { form, updateForm } from "./form.js";
 import { milliseconds } from "./format.js";
 import { patch } from "./inplace.js";
 import { address, dependsOnZone, functionFor, hasInput, inWords, queries, read } from "./query.js";
+import { isOpen } from "./range.js";
 import { chartRuleAddress } from "./rulelinks.js";
 import { saveChartButton } from "./savechart.js";
 import { firstSample } from "./start.js";
@@ -44,12 +45,12 @@ export async function explore(main, search, signal, onUpdate) {
 // What alerting, scraping and runtimes record about themselves, and constants.
 const incidental = /^(ALERTS|scrape_|go_|process_|promhttp_|raftmetrics_)|_(info|created|bucket)$/;
 
-// firstQuery returns what to show without a query: the load of hosts, the share of each job's targets that are up, or
-// a metric of the user's own.
+// firstQuery returns what to show without a query: the load of hosts, which targets are up, or a metric of the user's
+// own.
 function firstQuery(names) {
-  const usual = [["node_load1", "instance"], ["up", "job"]].find(([name]) => names.includes(name));
-  const [metric, by] = usual ?? [names.find((name) => !incidental.test(name)) ?? names[0] ?? "", ""];
-  return { metric, by, agg: functionFor(metric) };
+  const usual = ["node_load1", "up"].find((name) => names.includes(name));
+  const metric = usual ?? names.find((name) => !incidental.test(name)) ?? names[0] ?? "";
+  return { metric, by: "", agg: functionFor(metric) };
 }
 
 class Explorer {
@@ -102,7 +103,7 @@ class Explorer {
     if (!useZone(query.zone)) query.zone = "local";
     if (!Object.hasOwn(viewLabels, query.view)) query.view = "";
     if (query.mode === "form" && query.metric === "") Object.assign(query, this.first);
-    if (dependsOnZone(query)) history.replaceState(null, "", address(query)); // a copied link needs the zone
+    this.hasZone = zone !== null;
     this.query = query;
     this.view = query.view === "" ? this.lines : this.instant;
     this.fillForm();
@@ -137,7 +138,7 @@ class Explorer {
       el("a", { href: address({ ...query, view }), "aria-current": view === query.view ? "true" : null }, label);
     patch(this.tabs, Object.entries(viewLabels).map(tab));
     for (const view of [this.lines, this.instant]) view.setVisible(view === this.view);
-    this.fillDerived(queries(query).filter(hasInput).flatMap((one) => this.view.requests(one)));
+    this.fillDerived(isOpen(query) ? [] : queries(query).filter(hasInput).flatMap((one) => this.view.requests(one)));
   }
 
   // fillDerived shows what depends on the window, which can change once the spacing of the samples is known.
@@ -159,10 +160,36 @@ class Explorer {
     this.csv.disabled = this.datedCSV.disabled = false;
     this.datedCSV.hidden = !isDaily(this.view.exported());
     patch(this.warnings, results.flatMap(({ warnings }, i) =>
-      warnings.map((text) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text))));
+      warnings.map((text) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text))),
+    this.incomplete && this.query.mode !== "sql" && el("p", { class: "note" }, "An alert on this covers all series."));
+  }
+
+  // fit returns the chart to open in place of this one, if the samples call for another zone or function.
+  async fit(query, signal) {
+    const isUnzoned = !this.hasZone && this.shown !== query;
+    if (isUnzoned && await hasDates(query, signal).catch(() => false)) return { ...query, zone: "UTC" };
+    await measureExtent(query, signal);
+    return withQuantiles(query);
   }
 
   async load() {
+    const { query, turn: { signal } } = this;
+    const { hash } = location;
+    const { fitted, failure } = await this.fit(query, signal).then((chart) => ({ fitted: chart }),
+      (reason) => ({ failure: reason }));
+    if (signal.aborted || location.hash !== hash) return; // the event of a new address comes later
+    if (failure) {
+      this.note.replaceChildren();
+      patch(this.problems, el("p", { class: "problem" }, failure.message));
+    } else if (fitted) {
+      location.replace(address(fitted));
+    } else {
+      if (dependsOnZone(query)) history.replaceState(null, "", address(query)); // a copied link needs the zone
+      await this.draw();
+    }
+  }
+
+  async draw() {
     const { query, view, suggestions, turn: { signal } } = this;
     const began = performance.now();
     const checks = queries(query).filter(hasInput)

@@ -1,17 +1,21 @@
 // @ts-check
-// Finds the time range that fits the samples, for charts whose range nobody has chosen.
+// Fits a chart to its samples where nobody has chosen: its time range, its zone and its function.
 
 import { now, request, url } from "./api.js";
 import { windowAt } from "./calendar.js";
 import { milliseconds, units } from "./format.js";
-import { calendar, hasRange, iso, queries } from "./query.js";
-import { anyOf, matcher, metricsOf, namesAllMetrics } from "./selector.js";
+import { groupedFunctions } from "./functions.js";
+import { calendar, hasInput, hasRange, iso, queries, range, together } from "./query.js";
+import { isOpen } from "./range.js";
+import { anyOf, matcher, metricsOf, namesAllMetrics, selectorOf, selectorsIn, selectorsInSQL } from "./selector.js";
+import { measureSpacing, spacingOf } from "./spacing.js";
 
 /** @typedef {{from: string, to: string}} Ends of a time range, as in a URL */
 
 const shorterSpans = ["12h", "6h", "2h", "1h", "30m", "15m", "5m", "2m"];
 const wholeRangeMin = 5 * units.m;
-const metricsMax = 8; // whose first and last samples are read
+const metricsMax = 100; // whose first and last samples are read
+const datesChecked = 100; // of the oldest samples of a metric
 const deadline = 10; // seconds; the charts wait for it
 
 /** @param {string[]} metrics */
@@ -74,21 +78,83 @@ export async function youngRange(metrics, span, signal) {
 }
 
 /**
- * wholeRange returns the range from the oldest sample of the metrics to their newest, or null if they have none. A long
+ * metricsIn returns the stored metrics that a chart reads.
+ * @param {Query} chart
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<string[]>}
+ */
+export async function metricsIn(chart, signal) {
+  const selectors = queries(chart).filter(hasInput).flatMap((query) => {
+    if (query.mode === "form") return selectorOf({ metric: query.metric, filters: [] });
+    if (query.mode === "sql") return selectorsInSQL(query.sql);
+    return selectorsIn(query.promql).map((text) => text.split("{")[0] || text);
+  });
+  if (selectors.length === 0) return [];
+  const path = url("/api/v1/label/__name__/values", [...new Set(selectors)].map((text) => ["match[]", text]));
+  return (await request(path, { signal, deadline, also: 400 })).data ?? []; // running an invalid query says more
+}
+
+/**
+ * @param {string} metric
+ * @param {AbortSignal} [signal]
+ */
+async function newestTime(metric, signal) {
+  const sample = await request(`/metrics/${encodeURIComponent(metric)}`, { signal, deadline, also: 404 });
+  return Date.parse(sample?.timestamp);
+}
+
+/**
+ * @param {string} metric
+ * @param {number} limit
+ * @param {AbortSignal} [signal]
+ */
+async function oldestTimes(metric, limit, signal) {
+  const path = url("/samples", [["metric", metric], ["limit", limit]]);
+  /** @type {{text: string}} */
+  const { text } = await request(path, { signal, deadline, also: 404, raw: true });
+  return text.split("\n").filter(Boolean).map((line) => Date.parse(JSON.parse(line).timestamp));
+}
+
+/**
+ * hasDates reports whether the metrics of a chart hold plain dates. Those are stored as midnight in UTC, and so keep
+ * their day only in that zone.
+ * @param {Query} chart
+ * @param {AbortSignal} [signal]
+ */
+export async function hasDates(chart, signal) {
+  const isDate = (/** @type {number} */ time) => time % units.d === 0;
+  const metrics = await metricsIn(chart, signal);
+  for (const metric of metrics.slice(0, metricsMax)) {
+    if (!isDate(await newestTime(metric, signal))) return false;
+    if (!(await oldestTimes(metric, datesChecked, signal)).every(isDate)) return false;
+  }
+  return metrics.length > 0;
+}
+
+/**
+ * endsOf returns the times of a metric's oldest and newest sample. The native API omits histograms, so theirs is a
+ * range until now, before which the index has no series.
+ * @param {string} metric
+ * @param {AbortSignal} signal
+ */
+async function endsOf(metric, signal) {
+  const [[oldest], newest] = await Promise.all([oldestTimes(metric, 1, signal), newestTime(metric, signal)]);
+  if (oldest <= newest) return [oldest, newest];
+  let age = units.h;
+  while (age < now() && await hasSeries(selectorFor([metric]), { from: 0, to: now() - age }, signal)) age *= 2;
+  return [Math.max(0, now() - age), now()];
+}
+
+/**
+ * wholeRange returns the range from the oldest sample of the metrics to their newest, or null if there is none. A long
  * one begins at midnight, so that its first day is not partial.
- * @param {string[]} metrics
+ * @param {string[]} metrics that exist
  * @param {AbortSignal} signal
  * @returns {Promise<Ends | null>}
  */
 export async function wholeRange(metrics, signal) {
-  if (metrics.length === 0) return null;
-  const options = { signal, deadline };
-  /** @type {{data: string[]}} */
-  const { data } = await request(url("/api/v1/label/__name__/values", [["match[]", selectorFor(metrics)]]), options);
-  const paths = data.slice(0, metricsMax).flatMap((metric) =>
-    [url("/samples", [["metric", metric], ["limit", 1]]), `/metrics/${encodeURIComponent(metric)}`]);
-  const samples = await Promise.all(paths.map((path) => request(path, { ...options, also: 404 })));
-  const times = samples.map((sample) => Date.parse(sample?.timestamp)).filter(Number.isFinite);
+  if (metrics.length > metricsMax) throw new Error(`Choose a time range for more than ${metricsMax} metrics.`);
+  const times = (await Promise.all(metrics.map((metric) => endsOf(metric, signal)))).flat();
   if (times.length === 0) return null;
   const to = windowAt(Math.max(...times), "1s").end;
   const from = Math.min(...times, to - wholeRangeMin);
@@ -96,12 +162,23 @@ export async function wholeRange(metrics, signal) {
 }
 
 /**
- * overRange returns a chart for another range. It keeps a calendar window; a shorter one may give too many points.
+ * measureExtent finds the open ends of a chart's time range.
  * @param {Query} chart
- * @param {Ends} ends
+ * @param {AbortSignal} signal
  */
-export const overRange = (chart, ends) =>
-  ({ ...chart, ...ends, window: chart.window in calendar ? chart.window : "auto" });
+export async function measureExtent(chart, signal) {
+  if (!isOpen(chart)) return;
+  const ends = await wholeRange(await metricsIn(chart, signal), signal);
+  const from = chart.mode === "sql" ? iso(0) : "-1h"; // SQL has tables that name no metric
+  Object.assign(chart.extent, range(ends ?? { from, to: "" }));
+}
+
+/**
+ * overAllData returns a chart for all samples. It keeps a calendar window; a shorter one may give too many points.
+ * @param {Query} chart
+ */
+export const overAllData = (chart) =>
+  ({ ...chart, span: "all", from: "", to: "", window: chart.window in calendar ? chart.window : "auto" });
 
 /**
  * historyOf returns a chart over the whole range of its metrics if it has no chosen range and they have no recent
@@ -114,6 +191,31 @@ export async function historyOf(chart, signal) {
   const all = queries(chart);
   const metrics = all.flatMap(metricsOf);
   if (!all.every(namesAllMetrics) || await isRecent(metrics, chart.span, signal)) return null;
-  const ends = await wholeRange(metrics, signal);
-  return ends && overRange(chart, ends);
+  return (await metricsIn(chart, signal)).length > 0 ? overAllData(chart) : null;
+}
+
+/**
+ * withQuantiles returns a chart with a quantile in place of each native histogram, which has no line, or else null.
+ * @param {Query} chart
+ */
+export async function withQuantiles(chart) {
+  const all = queries(chart);
+  const plain = all.filter(({ mode, agg }) => mode === "form" && [...groupedFunctions].flat().includes(agg));
+  await Promise.all(plain.map(measureSpacing));
+  const histograms = plain.filter((query) => spacingOf(query).histogram);
+  if (histograms.length === 0 || chart.view !== "") return null;
+  return together(all.map((query) => (histograms.includes(query) ? { ...query, agg: "series_p95" } : query)));
+}
+
+/**
+ * afterEdit returns an edited chart without what was fitted to metrics that it no longer has.
+ * @param {Query} before
+ * @param {Query} after
+ */
+export function afterEdit(before, after) {
+  const sources = (/** @type {Query} */ query) => (query.mode === "sql" ? selectorsInSQL(query.sql) : metricsOf(query));
+  const [old, current] = [before, after].map((chart) => queries(chart).flatMap(sources));
+  if (current.length === 0 || current.some((metric) => old.includes(metric))) return after;
+  const refits = after.span === "all" && old.length > 0 && after.mode !== "sql";
+  return { ...after, zone: "", ...(refits && { span: "", hasSpan: false }) };
 }

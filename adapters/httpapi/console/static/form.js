@@ -3,6 +3,8 @@
 import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
+import { afterEdit } from "./fit.js";
+import { groupedFunctions } from "./functions.js";
 import { patch } from "./inplace.js";
 import {
   address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
@@ -19,7 +21,7 @@ export function form(chart, { suggestions, go, disclosure }) {
   const all = queries(chart);
   const rows = all.map((_, i) => {
     const remove = all.length > 1 && (() => go(together(all.toSpliced(i, 1))));
-    const edit = (next) => go(together(all.with(i, { ...next, unit: unitAfterEdit(all[i], next) })));
+    const edit = (next) => go(afterEdit(chart, together(all.with(i, { ...next, unit: unitAfterEdit(all[i], next) }))));
     return row(chart, i, { suggestions, go: edit, remove });
   });
   const add = all.length < queriesMax && all.every(hasInput) && el("button", {
@@ -117,16 +119,20 @@ function choice(query, suggestions, open, called) {
   const change = (name) => (event) => go({ ...query, [name]: event.target.value.trim() });
   const text = (name, properties, suggest) =>
     complete(el("input", { name: called(name), value: query[name], onchange: change(name), ...properties }), suggest);
-  const usualFunction = (metric) => (suggestions.isCounter(metric) ? "series_rate" : functionFor(metric));
+  const usualFunction = (metric) => functionFor(metric, suggestions.typeOf(metric));
   const choose = ({ target: { value } }) => {
     const metric = value.trim();
-    const isUsual = [usualFunction(query.metric), functionFor(query.metric), "avg"].includes(query.agg);
+    const usual = [usualFunction(query.metric), functionFor(query.metric)];
+    const isUsual = [...usual, ...usual.map((agg) => groupedFunctions.get(agg)), "avg"].includes(query.agg) ||
+      query.agg.startsWith("series_p");
     go({ ...query, metric, agg: isUsual ? usualFunction(metric) : query.agg });
   };
   const filter = el("input", {
     name: called("filter"), placeholder: "tag=value", onchange: (e) => addFilter(e.target, query, go),
   });
-  const agg = el("select", { name: called("agg"), onchange: change("agg") }, options(functions, query.agg));
+  const onchange = ({ target: { value } }) =>
+    go({ ...query, agg: value, by: groupedFunctions.has(value) ? "" : query.by });
+  const agg = el("select", { name: called("agg"), onchange }, options(functions, query.agg));
   return [
     part("metric", "Metric", text("metric", { placeholder: "metric", onchange: choose }, suggestions.metrics())),
     part("function", "Function", agg),

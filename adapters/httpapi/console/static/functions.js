@@ -1,4 +1,4 @@
-// The functions of the form. Those named series_… combine series at each time, as PromQL's operators do, and run as
+// The functions of the form. Those named series_… take the series at each time, as PromQL does, and run as
 // PromQL. The others are aggregations of /aggregate, which take all samples in a window. Links and saved charts hold
 // these names, so a name never changes its meaning.
 
@@ -6,8 +6,9 @@ const aggregations = "AGGREGATIONS p50 p90 p95 p99".split(" "); // filled in by 
 
 // No label may be the name of an aggregation, which promises the result of /aggregate.
 const labels = {
+  series_each: "each series", series_each_rate: "rate of each series",
   series_avg: "average across series", series_sum: "current total across series", series_count: "number of series",
-  series_rate: "PromQL rate",
+  series_rate: "PromQL rate", series_p50: "histogram p50", series_p95: "histogram p95", series_p99: "histogram p99",
 };
 
 // labelOf returns what the form and titles call a function.
@@ -16,8 +17,18 @@ export const labelOf = (agg) => labels[agg] ?? agg;
 // functions are the choices of the form, as [value, label].
 export const functions = [...aggregations, ...Object.keys(labels)].map((agg) => [agg, labelOf(agg)]);
 
-// functionFor returns the function that a new query of a metric starts with: the rate for counters.
-export const functionFor = (metric) => (metric.endsWith("_total") ? "series_rate" : "series_avg");
+// functionFor returns the function that a new query of a metric starts with: the rate for counters, which include the
+// sums and buckets of histograms. type is that of its metadata, if it is known.
+export function functionFor(metric, type = "") {
+  const isPart = ["histogram", "summary"].includes(type) && /_(bucket|sum|count)$/.test(metric);
+  return type === "counter" || isPart || metric.endsWith("_total") ? "series_each_rate" : "series_each";
+}
+
+// groupedFunctions has the functions with a line for each series, and what they become in a query with groups.
+export const groupedFunctions = new Map([["series_each", "series_avg"], ["series_each_rate", "series_rate"]]);
+
+// keepsSeries reports whether the form's query has a line for each series, with all its labels.
+export const keepsSeries = ({ agg, by }) => groupedFunctions.has(agg) || (agg.startsWith("series_p") && by === "");
 
 // isAcrossSeries reports whether a query is of the form and combines series at each time.
 export const isAcrossSeries = ({ mode, agg }) => mode === "form" && agg.startsWith("series_");

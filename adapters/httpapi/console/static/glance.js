@@ -3,16 +3,17 @@
 
 import { request } from "./api.js";
 import { el } from "./dom.js";
-import { isRecent, wholeRange, youngRange } from "./fit.js";
-import { functionFor, labelOf } from "./functions.js";
+import { hasDates, isRecent, wholeRange, withQuantiles, youngRange } from "./fit.js";
+import { functionFor } from "./functions.js";
 import { loadPanels, Panel } from "./panel.js";
 import { isForbidden, poll } from "./status.js";
+import { preferredZone, useZone } from "./zone.js";
 
 const span = "1d";
 const chartsMax = 3;
 const seriesMax = 100; // of a metric, so that an open page adds little load
 const omitted = [
-  /^(__|ALERTS|up$|scrape_)|_(created|info)$/, // bookkeeping
+  /^(__|ALERTS|up$|scrape_|instance:is_host$)|_(created|info)$/, // bookkeeping
   /_(bucket|sum|seconds_count|bytes_count)$/, // parts of histograms
   /^(alertmanager|go|node|probe|process|prometheus|promhttp|raftmetrics)_/, // of the nodes and the built-in dashboards
 ];
@@ -27,16 +28,16 @@ async function chooseMetrics(signal) {
 
 /** @param {string} metric */
 function panelOf(metric) {
-  const agg = functionFor(metric);
-  const questions = new URLSearchParams({ metric, agg, legend: labelOf(agg), span }).toString();
-  const panel = new Panel({ title: metric, questions });
+  const questions = new URLSearchParams({ metric, agg: functionFor(metric), span }).toString();
+  const panel = new Panel({ title: "", questions });
   panel.select(new Map(), null);
   panel.showRange(true);
   return panel;
 }
 
 /**
- * fit gives a panel the whole range of its metric if that is young, or has no recent samples.
+ * fit gives a panel the whole range of its metric if that is young, or has no recent samples. It also gives dates their
+ * zone, and a histogram its quantile.
  * @param {Panel} panel
  * @param {AbortSignal} signal
  */
@@ -45,9 +46,12 @@ async function fit(panel, signal) {
   const recent = await isRecent(metrics, span, signal);
   const ends = await (recent ? youngRange(metrics, span, signal) : wholeRange(metrics, signal));
   const { from, to } = ends ?? panel.template;
-  if (from === panel.query.from && to === panel.query.to) return;
-  panel.select(new Map(), ends);
-  panel.showRange(true);
+  const chart = /** @type {Query} */ ({ ...panel.template, from, to });
+  const quantile = await withQuantiles(chart);
+  if (!panel.root.matches(".outdated") && !quantile && from === panel.query.from && to === panel.query.to) return;
+  const zone = await hasDates(chart, signal) ? "UTC" : null;
+  Object.assign(panel, { zone, template: { ...panel.template, agg: (quantile ?? panel.template).agg } });
+  panel.select(new Map(), null, ends);
 }
 
 /**
@@ -72,8 +76,11 @@ export function glance(signal) {
   signal.addEventListener("abort", () => show([]));
   poll(15, signal, async () => {
     const names = await chooseMetrics(signal);
-    if (panels.length === 0 || names.join() !== panels.map((panel) => panel.saved.title).join()) show(names);
+    if (panels.length === 0 || names.join() !== panels.map((panel) => panel.template.metric).join()) show(names);
     await Promise.allSettled(panels.map((panel) => fit(panel, signal))); // a panel reports its own failures
+    signal.throwIfAborted(); // another page has its own zone
+    useZone(panels.every(({ zone }) => zone === "UTC") ? "UTC" : preferredZone());
+    panels.forEach((panel) => panel.showRange(true));
     await loadPanels(panels.filter(needsLoading), signal);
   }, (/** @type {{failure: Error | undefined}} */ part) => {
     if (part.failure === undefined) return;

@@ -24,7 +24,7 @@ export function metricRow({ name, type, help, series }, label) {
   const parts = name.split(/(?<=[_:.])/).flatMap((part) => [part, el("wbr")]);
   const href = cardinalityAddress({ metric: name, label, ended: series === 0 });
   const element = el("tr", {},
-    el("th", { scope: "row" }, el("a", { href: chartAddress(name), title: name }, parts),
+    el("th", { scope: "row" }, el("a", { href: chartAddress(name, type), title: name }, parts),
       help !== "" && el("p", { class: "soft", title: help }, help)),
     el("td", { class: "soft wide" }, type),
     el("td", {}, el("a", { href, title: `Cardinality of ${name}` }, series === null ? "?" : count(series))),

@@ -2,13 +2,14 @@
 
 import { request, url } from "./api.js";
 import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
-import { hostAlertsButton } from "./alerthosts.js";
+import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost } from "./alerthosts.js";
 import { naturalOrder, severityBadge, severityRank } from "./alertlist.js";
 import { clusterFacts, problemList } from "./cluster.js";
 import { availableBuiltIn } from "./dashboards.js";
-import { el, facts, update } from "./dom.js";
+import { el, every, facts, update } from "./dom.js";
 import { number } from "./format.js";
 import { glance } from "./glance.js";
+import { HostTable } from "./hosttable.js";
 import { matchersOf, writeMatchers } from "./matchers.js";
 import { newRuleAddress } from "./rulelinks.js";
 import { firstSample, hasMetrics, waysIn } from "./start.js";
@@ -34,12 +35,14 @@ export async function overview(main, query, signal) {
 
 function showSections(main, signal) {
   const [alerts, targets, health, nodes, ingest, dashboards] = Array.from({ length: 6 }, () => el("div"));
+  const hosts = new HostTable();
   main.append(el("h1", {}, "Overview"), el("div", { class: "overview" },
     section("Alerts", "#/alerts", alerts),
     section("Targets", "#/targets", targets),
     section("Cluster", "#/cluster", health, nodes),
     el("div", {}, section("Ingest", "#/metrics", ingest), section("Dashboards", "#/dashboards", dashboards))),
-  glance(signal));
+  hosts.root, glance(signal));
+  every(15, signal, () => hosts.load({ signal }));
   let setup = {};
   const showAlerts = () => fill(alerts, status.alerts, (summary) => alertsView(summary, setup));
   watch(signal, () => {
@@ -113,18 +116,22 @@ function alertsView({ rows, active, suppressed, gap }, setup) {
     head, warning(doubt), listOf("active"),
     suppressed > 0 && el("h3", {}, `${count(suppressed)} silenced, inhibited or muted`), listOf("suppressed"),
     setup.value?.hasRules === false &&
-      el("p", { class: "row wrap" }, hostAlertsButton(), el("a", { href: newRuleAddress() }, "Write your own rule")),
+      el("p", { class: "row wrap" }, hostAlertsButton(), el("span", { class: "soft" }, "They need node_exporter."),
+        el("a", { href: newRuleAddress() }, "Write your own rule")),
+    watchedHostsNotice(setup.value?.hosts),
     noReceiverNotice(setup.value?.delivery),
   ];
 }
 
-// loadSetup returns the delivery of alerts, and whether there are alerting rules, if the token may know that.
+// loadSetup returns the delivery of alerts and, if the token may know that, whether there are alerting rules and how
+// many hosts they watch.
 async function loadSetup(options) {
-  const [delivery, rules] = await Promise.all([
-    fetchDelivery(options),
-    request("/api/v1/rules?type=alert&exclude_alerts=true&group_limit=1", { ...options, also: 403 }),
-  ]);
-  return { delivery, hasRules: rules.data && rules.data.groups.length > 0 };
+  const firstGroup = async (file) => {
+    const parameters = [["type", "alert"], ["exclude_alerts", true], ["group_limit", 1], ["file[]", file]];
+    return (await request(url("/api/v1/rules", parameters), { ...options, also: 403 })).data?.groups;
+  };
+  const [delivery, any, ofHosts] = await Promise.all([fetchDelivery(options), firstGroup(), firstGroup(hostAlertsFile)]);
+  return { delivery, hasRules: any && any.length > 0, hosts: await countWatchedHosts(ofHosts, options.signal) };
 }
 
 // quietHeadline is green only if an alert could fire, and would reach somebody.
@@ -133,7 +140,7 @@ function quietHeadline({ value, failure }) {
   if (value === undefined) return note("Loading…");
   if (value.hasRules === false) return headline("poor", "No alerting rules", "nothing is being watched");
   if (!value.delivery.notifies || isTrial()) return headline("poor", "Quiet, but nobody would be notified");
-  return headline("good", "Nothing is firing");
+  return headline(watchesNoHost(value.hosts) ? "poor" : "good", "Nothing is firing");
 }
 
 function targetsView({ rows, down, up, targets, gap }) {
@@ -157,7 +164,7 @@ function jobLine({ job, down, up, targets, error, fromSeries }) {
 
 function healthView({ status: state, node_id: node, problems = [] }) {
   const title = state[0].toUpperCase() + state.slice(1);
-  const others = problems.filter(({ code }) => code !== "targets_down"); // these have their own section
+  const others = problems.filter(({ code }) => !["targets_down", "nodes_silent"].includes(code)); // shown above
   return [headline(state === "healthy" ? "good" : "poor", title, `as ${node} sees it`), ...problemList(others)];
 }
 

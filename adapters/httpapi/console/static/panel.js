@@ -2,12 +2,13 @@
 
 import { Chart } from "./chart.js";
 import { el, keepFocus } from "./dom.js";
+import { measureExtent, overAllData } from "./fit.js";
 import { moment } from "./format.js";
 import { names } from "./legend.js";
 import {
   address, calendar, dependsOnZone, hasInput, inWords, isLog, iso, queries, range, read, shortly,
 } from "./query.js";
-import { isRelative } from "./range.js";
+import { isOpen, isRelative } from "./range.js";
 import { runInstant, runQueries } from "./run.js";
 import { rowsTable } from "./sqlrows.js";
 import { statTiles } from "./stat.js";
@@ -26,7 +27,7 @@ export class Panel {
     // Days and months are what such a panel is about, so it keeps them in any time range, and in their zone.
     this.window = this.template.window in calendar ? this.template.window : "auto";
     const zone = new URLSearchParams(saved.questions).get("zone");
-    const keepsZone = this.window !== "auto" || dependsOnZone(this.template);
+    const keepsZone = this.window !== "auto" || isOpen(this.template) || dependsOnZone(this.template);
     this.zone = keepsZone && zone !== "local" ? zone : null;
     this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
     this.tableState = {};
@@ -52,8 +53,8 @@ export class Panel {
   }
 
   // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
-  // keeps the saved one. Until then the panel is dimmed.
-  select(chosen, time) {
+  // keeps the saved one. Until then the panel is dimmed. Its link omits fitted ends, which would be saved as chosen ones.
+  select(chosen, time, fitted) {
     const chart = time === null ? this.template : { ...this.template, ...time, window: this.window };
     this.chosen = chosen;
     this.query = chart;
@@ -64,7 +65,8 @@ export class Panel {
       this.failure = failure;
     }
     this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
-    this.link.href = address({ ...this.query, zone: this.zone ?? "local" });
+    this.link.href = address({ ...(fitted?.to ? overAllData(this.query) : this.query), zone: this.zone ?? "local" });
+    this.query = { ...this.query, ...fitted };
     this.root.classList.add("outdated");
   }
 
@@ -74,14 +76,15 @@ export class Panel {
     const start = this.query.from || `-${this.query.span}`;
     const endsNow = start.startsWith("-") && this.query.to === "";
     const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
-    this.ownRange.textContent = shown ? text : "";
+    this.ownRange.textContent = shown && !isOpen(this.query) ? text : "";
   }
 
   // load runs the queries over a range in milliseconds. Failures are shown, not thrown, and replace the previous data.
-  async load({ from, to }, signal) {
-    const query = { ...this.query, from: iso(from), to: iso(to), relative: isRelative(this.query) };
+  async load(shared, signal) {
     try {
       if (this.failure !== null) throw this.failure;
+      const { from, to } = isOpen(this.query) ? await this.openRange(signal) : shared;
+      const query = { ...this.query, from: iso(from), to: iso(to), relative: isRelative(this.query) };
       const result = await (this.view === "lines" ? runQueries : runInstant)(query, signal);
       if (signal.aborted) return;
       const hasData = this.view === "lines" ? this.showLines(query, result) : this.showValues(result);
@@ -93,6 +96,15 @@ export class Panel {
     }
     this.root.classList.remove("outdated");
     this.root.ariaBusy = null;
+  }
+
+  // openRange returns the range of the samples, and names its end, so that old values do not pass for current ones.
+  async openRange(signal) {
+    await measureExtent(this.query, signal);
+    signal.throwIfAborted();
+    const ends = range(this.query);
+    this.ownRange.textContent = `${this.query.from ? moment(ends.from) : "all data"} until ${moment(ends.to)}`;
+    return ends;
   }
 
   fill(content, hasChart) {

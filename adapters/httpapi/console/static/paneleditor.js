@@ -5,9 +5,10 @@ import { boardDialog } from "./boarddialog.js";
 import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
+import { hasDates } from "./fit.js";
 import { Panel, loadPanels } from "./panel.js";
 import {
-  another, functions, hasInput, parseFilter, queries, queriesMax, read, together, unitAfterEdit,
+  another, functions, hasInput, hasRange, moves, parseFilter, queries, queriesMax, read, spans, together, unitAfterEdit,
 } from "./query.js";
 import { questionsOf } from "./savechart.js";
 import { Suggestions } from "./suggest.js";
@@ -18,8 +19,10 @@ const views = [["", "lines"], "stat", "table"];
 // editPanel edits a saved chart, or a new one if that is null, and returns the dialog. The preview has the board's
 // variables and time range. If onSave(chart) throws, the dialog stays open with its text.
 export function editPanel(saved, board, onSave) {
-  const { span, hasSpan, from, to } = board.panels[0]?.template ?? read("");
-  const chart = saved === null ? { ...read("mode=promql"), span, hasSpan, from, to } : read(saved.questions);
+  const chart = read(saved?.questions ?? "mode=promql");
+  const first = board.panels[0]?.template ?? chart;
+  const ranges = rangeChoices(saved === null && moves(first) && first.span !== "all" ? first : chart);
+  const time = { range: ranges.current };
   chart.zone = new URLSearchParams(saved?.questions).get("zone") ?? "local"; // not this browser's preference
   const heading = { title: saved?.title ?? "" };
   const drafts = queries(chart);
@@ -27,9 +30,10 @@ export function editPanel(saved, board, onSave) {
   const suggestions = new Suggestions();
   const list = el("div", { class: "view" });
 
-  const edited = () => {
+  const edited = (zone = chart.zone) => {
     const { view, min, max } = chart;
-    const all = drafts.filter(hasInput).map((query) => ({ ...query, view, min, max }));
+    const all = drafts.filter(hasInput)
+      .map((query) => ({ ...query, view, min, max, zone, ...ranges.all.get(time.range) }));
     if (all.length === 0) throw new Error("Write a query.");
     const invalid = all.flatMap(({ filters }) => filters).find((filter) => parseFilter(filter) === null);
     if (invalid !== undefined) throw new Error(`${invalid} is not a filter such as host=web-1 or host=~web-.*`);
@@ -54,16 +58,33 @@ export function editPanel(saved, board, onSave) {
   const limit = (name) => bind(chart, name, el("input", { name, type: "number", step: "any", placeholder: "auto" }));
   const names = [...board.chosen.keys(), "__rate_interval", "__range"].map((name) => `$${name}`).join(", ");
   const title = saved === null ? "Add a panel" : "Edit the panel";
-  const element = boardDialog(title, () => onSave(edited()),
+  const save = async () => {
+    const refits = saved === null || time.range !== ranges.current;
+    return onSave(edited(refits && await hasDates(read(edited().questions)) ? "UTC" : chart.zone));
+  };
+  const element = boardDialog(title, save,
     el("div", { class: "fields" },
       grow(field("Title", bind(heading, "title", el("input", { name: "title", maxlength: 300 })))),
       field("View", bind(chart, "view", el("select", { name: "view" }, options(views)))),
+      field("Range", bind(time, "range", el("select", { name: "range" }, options([...ranges.all.keys()])))),
       field("Axis min", limit("min")), field("Axis max", limit("max"))),
     list, el("p", { class: "soft" }, `Variables: ${names}`), preview.root);
   element.addEventListener("change", run);
   element.addEventListener("close", () => preview.close());
   run();
   return element;
+}
+
+// rangeChoices returns the time ranges of a panel by their labels, and the label of the one that it has.
+function rangeChoices({ span, hasSpan, from, to }) {
+  const labelOf = (time) => {
+    if (time.from !== "" || time.to !== "") return `${time.from || time.span} to ${time.to || "now"}`;
+    if (!time.hasSpan) return "auto";
+    return time.span === "all" ? "all data" : `last ${time.span}`;
+  };
+  const own = { span, hasSpan, from, to };
+  const presets = ["", ...spans, "all"].map((one) => ({ span: one || "1h", hasSpan: one !== "", from: "", to: "" }));
+  return { all: new Map([...presets, own].map((time) => [labelOf(time), time])), current: labelOf(own) };
 }
 
 // bind makes a control show and change a property of draft. A select gets an option for a value that it lacks.
@@ -101,7 +122,7 @@ function queryFields(query, i, { suggestions, run, remove }) {
     sql: () => field("SQL, with $from, $to and $window", area("sql", 4)),
     form: () => el("div", { class: "fields" },
       grow(field("Metric", complete(input("metric"), suggestions.metrics()))),
-      field("Function", select("agg", functions)), field("By", input("by")),
+      grow(field("Function", select("agg", functions))), field("By", input("by")),
       grow(field("Filters, one per line", area("filters", Math.max(1, query.filters.length), asLines)))),
   };
   const fields = (source[query.mode] ?? source.form)();
@@ -147,7 +168,7 @@ class Preview {
     }
     this.turn = new AbortController();
     this.panel = new Panel(chart);
-    this.panel.select(this.board.chosen, this.board.override ?? this.board.fitted);
+    this.panel.select(this.board.chosen, this.board.override, hasRange(this.panel.template) ? null : this.board.fitted);
     this.panel.link.removeAttribute("href"); // following it would leave the dialog open over another page
     this.root.replaceChildren(this.panel.root);
     loadPanels([this.panel], this.turn.signal);

@@ -87,7 +87,7 @@ export class Preview {
 
   draw({ analysis, past, unmatched, values, range }) {
     const { rule, group } = this;
-    const notes = [...unmatched, ...doubts(analysis, group, values), ...values.warnings,
+    const notes = [...unmatched, ...doubts(rule, analysis, group, values), ...values.warnings,
       ...(past === null ? [] : caveats(rule, analysis, group, past, range))];
     this.say(...verdict(rule, past, values, unmatched, failureOf(rule, group, past, values)),
       ...notes.map((text) => el("p", { class: "alarm" }, text)));

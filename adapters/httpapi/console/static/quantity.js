@@ -46,3 +46,23 @@ export function parseQuantity(text, unit) {
   if (!Number.isFinite(value)) return NaN;
   return factor === 1 || Number.isInteger(value) ? value : Number(value.toPrecision(15)); // 57 % is exactly 0.57
 }
+
+/** @type {Record<string, string[] | undefined>} the suffixes to write by the symbol of a unit, the largest first */
+const suffixes = { B: ["TiB", "TB", "GiB", "GB", "MiB", "MB", "KiB", "kB"], s: ["d", "h", "min", "s", "ms"] };
+
+/**
+ * writeQuantity returns a short text that parseQuantity reads as this value.
+ * @param {number} value
+ * @param {string} unit
+ */
+export function writeQuantity(value, unit) {
+  const { symbol, factors } = notationOf(unit);
+  const [, base, rate] = /^(.*?)(\/s|)$/.exec(symbol) ?? [];
+  const fits = (/** @type {string} */ suffix) => {
+    const count = Number((value / factors[suffix]).toFixed(2));
+    return Math.abs(count) >= 1 && parseQuantity(`${count} ${suffix}`, unit) === value;
+  };
+  const suffix = suffixes[base]?.find(fits) ?? base;
+  const count = factors[suffix] === 1 ? value : Number((value / factors[suffix]).toPrecision(14));
+  return `${count} ${suffix}`.trim() + rate;
+}

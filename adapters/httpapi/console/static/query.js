@@ -2,9 +2,9 @@
 
 import { url } from "./api.js";
 import { milliseconds, units } from "./format.js";
-import { functionFor, labelOf } from "./functions.js";
+import { functionFor, groupedFunctions, labelOf } from "./functions.js";
 import { oneLine } from "./lexer.js";
-import { range } from "./range.js";
+import { isOpen, range } from "./range.js";
 import { metricsOf, parseFilter, selectorsInSQL } from "./selector.js";
 import { hasWindows, widthOf } from "./windows.js";
 import { preferredZone, zoneName } from "./zone.js";
@@ -30,6 +30,7 @@ const chartDefaults = {
 function readPart(parameters) {
   const part = { ...queryDefaults, filters: parameters.getAll("filter").filter((f) => parseFilter(f) !== null) };
   for (const name of Object.keys(queryDefaults)) part[name] = parameters.get(name) ?? part[name];
+  if (part.by !== "") part.agg = groupedFunctions.get(part.agg) ?? part.agg;
   return part;
 }
 
@@ -37,11 +38,11 @@ function readPart(parameters) {
 export function read(search) {
   const parameters = new URLSearchParams(search);
   const also = parameters.getAll("also").slice(0, queriesMax - 1).map((text) => readPart(new URLSearchParams(text)));
-  const query = { ...chartDefaults, ...readPart(parameters), also };
+  const query = { ...chartDefaults, ...readPart(parameters), also, extent: {} };
   for (const name of Object.keys(chartDefaults)) query[name] = parameters.get(name) ?? query[name];
   query.hasSpan = parameters.has("span"); // chosen, even if it is the default
   query.zone = parameters.get("zone") ?? preferredZone();
-  if (Number.isNaN(milliseconds(query.span))) query.span = chartDefaults.span;
+  if (query.span !== "all" && Number.isNaN(milliseconds(query.span))) query.span = chartDefaults.span;
   if (!(widthOf(query.window) > 0)) query.window = chartDefaults.window;
   const { from, to } = range(query);
   if (!(from < to)) query.from = query.to = "";
@@ -67,7 +68,7 @@ export function dependsOnZone(chart) {
   if (!queries(chart).some(hasWindows)) return false;
   if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
   const { from, to } = range(chart);
-  return chart.view === "" && to - from > units.d;
+  return chart.view === "" && (isOpen(chart) || to - from > units.d);
 }
 
 // unitAfterEdit returns the unit of an edited query. That of the query before holds only for the same metrics.
@@ -81,7 +82,7 @@ export function unitAfterEdit(before, after) {
 export const queries = (chart) => [chart, ...chart.also].map((part) => ({ ...chart, ...part, also: [] }));
 
 // together is the inverse of queries. The chart's time is that of the first.
-export const together = ([first, ...others]) => ({ ...first, also: others });
+export const together = (all) => ({ ...all[0], also: all.slice(1) });
 
 // another returns a new, empty query for a chart.
 export const another = (chart) => ({ ...chart, ...queryDefaults, agg: functionFor(""), filters: [], also: [] });
@@ -105,5 +106,6 @@ function words(query) {
 // shortly names a query where its lines are named, too.
 export function shortly(query) {
   if (query.mode === "promql") return oneLine(query.promql);
-  return query.mode === "sql" ? "SQL" : `${labelOf(query.agg)} of ${query.metric}`;
+  if (query.mode === "sql") return "SQL";
+  return query.agg === "series_each" ? query.metric : `${labelOf(query.agg)} of ${query.metric}`;
 }

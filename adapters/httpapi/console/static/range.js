@@ -6,12 +6,18 @@ import { isMoving, readMoment } from "./moments.js";
 
 export const spans = ["15m", "1h", "6h", "1d", "7d", "30d"];
 
-// range returns the time range in milliseconds since 1970. Without a fixed one it ends now.
-export function range({ from, to, span }) {
+// range returns the time range in milliseconds since 1970. Without a fixed one it ends now. The span "all" has the
+// extent of the samples, once measureExtent has found it.
+export function range(chart) {
+  const { from, to, span } = chart;
   const at = Math.floor(now());
-  const end = to === "" ? at : readMoment(to, at, true);
-  return { from: from === "" ? end - milliseconds(span) : readMoment(from, at), to: end };
+  const extent = span === "all" ? { from: 0, ...chart.extent } : {};
+  const end = to === "" ? extent.to ?? at : readMoment(to, at, true);
+  return { from: from === "" ? extent.from ?? end - milliseconds(span) : readMoment(from, at), to: end };
 }
+
+// isOpen reports whether an end of the time range is that of the samples.
+export const isOpen = ({ from, to, span }) => span === "all" && (from === "" || to === "");
 
 // moves reports whether the time range is relative to now.
 export const moves = ({ from, to }) => [from, to].every((text) => text === "" || isMoving(text));

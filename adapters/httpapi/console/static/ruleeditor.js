@@ -1,17 +1,20 @@
 // The rule editor: a form that creates, changes or deletes one rule, next to its preview.
 
 import { request } from "./api.js";
+import { readCondition } from "./chartcondition.js";
 import { Condition } from "./condition.js";
 import { announce, dialog, el } from "./dom.js";
 import { markError } from "./editor.js";
 import { tags, units } from "./format.js";
 import { Preview } from "./preview.js";
+import { writeQuantity } from "./quantity.js";
 import { parseDuration } from "./ruleexpr.js";
 import { definitionFields, placeFields } from "./ruleform.js";
 import { rulesAddress } from "./rulelinks.js";
 import {
   apiFolder, differences, fetchAgain, fetchGroup, fieldsOf, nameOf, removeRule, samePlace, saveRule,
 } from "./rulestore.js";
+import { summaryOf } from "./rulesummary.js";
 import { Suggestions } from "./suggest.js";
 
 const defaultPlace = { file: "console", group: "default" };
@@ -24,15 +27,31 @@ const drafts = new Map();
 // watchedOf, if that is where expr comes from.
 export async function ruleEditor(root, { stored, expr, chart }, signal) {
   const { files } = await request("/rules", { signal });
-  const fresh = { stored, rule: stored?.rule ?? { alert: "", expr }, place: stored?.place ?? defaultPlace };
-  const editor = new Editor({ files, fresh, chart }, signal);
+  const fresh = stored ? await reopen(stored) : { chart, rule: { alert: "", expr }, place: defaultPlace };
+  const editor = new Editor({ files, fresh }, signal);
   await editor.open(drafts.get(location.hash) ?? fresh); // so that no field appears later and moves the others
   root.append(el("div", { class: "rule-editor" }, editor.form, editor.preview.root));
 }
 
+function intervalOf(group) {
+  const given = parseDuration(group?.interval);
+  return given === 0 ? units.m : given;
+}
+
+// reopen returns the state of the editor for a stored rule. One that was made from a chart is taken apart again.
+async function reopen(stored) {
+  const { rule, place } = stored;
+  const timing = { interval: intervalOf(await fetchGroup(place)), pendingFor: parseDuration(rule.for) };
+  const { chart, comparison } = ("alert" in rule && readCondition(rule.expr, timing)) || {};
+  if (chart === undefined) return { stored, rule, place };
+  const threshold = writeQuantity(comparison.threshold, chart.unit);
+  const typed = { operator: comparison.operator, threshold, summary: summaryOf(comparison, chart.unit) };
+  return { stored, rule: { ...rule, expr: chart.expr }, place, chart, typed };
+}
+
 class Editor {
-  constructor({ files, fresh, chart }, signal) {
-    Object.assign(this, { files, fresh, chart, signal, address: location.hash, suggestions: new Suggestions() });
+  constructor({ files, fresh }, signal) {
+    Object.assign(this, { files, fresh, signal, address: location.hash, suggestions: new Suggestions() });
     const explain = (message) => markError(this.definition.editor, message);
     this.preview = new Preview({ suggestions: this.suggestions, explain }, signal);
     const onsubmit = (event) => {
@@ -40,6 +59,7 @@ class Editor {
       this.save();
     };
     const oninput = ({ target }) => {
+      this.condition.noteInput(target.name);
       this.keep();
       clearTimeout(this.typing);
       if (target.name === "threshold") this.typing = setTimeout(() => this.showPreview(), typingPause);
@@ -56,10 +76,10 @@ class Editor {
 
   // open fills the form. stored is the rule that saving replaces.
   open(state) {
-    const { stored, rule, place, typed } = state;
+    const { stored, rule, place, chart, typed } = state;
     const quiet = (label, onclick) => el("button", { type: "button", class: "quiet", onclick }, label);
     this.stored = stored;
-    this.condition = new Condition(this.chart, typed);
+    this.condition = new Condition(chart, (name, change) => this.definition.edit(name, change), typed);
     this.definition = definitionFields(rule,
       { suggestions: this.suggestions, onRun: () => this.showPreview(true), below: this.condition.root });
     this.place = placeFields(place, this.files);
@@ -92,7 +112,7 @@ class Editor {
   keep() {
     const { stored } = this;
     const [rule, place] = [this.definition.read(), this.place.read()];
-    drafts.set(this.address, { stored, rule, place, typed: this.condition.read() });
+    drafts.set(this.address, { stored, rule, place, chart: this.condition.chart, typed: this.condition.read() });
     const restarts = stored?.rule.alert !== undefined && (!samePlace(stored.place, place) ||
       differences(stored.rule, rule).some((name) => /^(alert$|labels\.)/.test(name)));
     const text = restarts ? "With another name, other labels or another group, its active alerts start over." : "";
@@ -106,19 +126,20 @@ class Editor {
 
   // compose returns the rule to save, its place, its group if that exists, and what Condition.apply says about it.
   async compose() {
-    const [rule, place] = [this.definition.read(), this.place.read()];
+    const place = this.place.read();
     const group = this.files.some(({ name }) => name === place.file) ? await fetchGroup(place) : undefined;
-    const given = parseDuration((group ?? place).interval);
-    const interval = given === 0 ? units.m : given;
-    const { expr, unit, lacking } = await this.condition.apply(rule, interval);
-    return { rule: { ...rule, expr }, place, group, interval, unit, lacking };
+    const interval = intervalOf(group ?? place);
+    const { expr, unit, lacking } = await this.condition.apply(this.definition.read, interval);
+    if (drafts.has(this.address)) this.keep(); // with the fields that the condition has changed
+    return { rule: { ...this.definition.read(), expr }, place, group, interval, unit, lacking };
   }
 
   // showPreview runs the preview if something that it depends on has changed, or if always is set.
   async showPreview(always = false) {
     const rule = this.definition.read();
+    const { operator, threshold } = this.condition.read();
     const key = JSON.stringify(
-      [rule.expr, rule.for, rule.keep_firing_for, rule.labels, this.place.read(), this.condition.read()]);
+      [rule.expr, rule.for, rule.keep_firing_for, rule.labels, this.place.read(), operator, threshold]);
     if (key === this.previewed && !always) return;
     this.previewed = key;
     try {
@@ -161,7 +182,7 @@ class Editor {
 
   // showConflict shows what somebody else has changed, and lets the user choose a version.
   async showConflict() {
-    const { place, rule } = this.stored;
+    const { rule } = this.stored;
     const current = await fetchAgain(this.stored, this.signal);
     const choice = (label, then) => el("button", { type: "button", class: "quiet", onclick: () => {
       this.stored = current;
@@ -173,7 +194,7 @@ class Editor {
         choice("Save as a new rule", overwrite));
       return;
     }
-    this.fresh = { stored: current, rule: current.rule, place };
+    this.fresh = await reopen(current);
     const fields = fieldsOf(current.rule);
     const changes = differences(rule, current.rule).map((name) => `${name}: ${fields.get(name) ?? "(removed)"}`);
     this.problem.replaceChildren(el("p", {}, "Not saved: somebody has changed this rule since you opened it, to"),

@@ -1,10 +1,7 @@
 // Writes the expressions of rules, and reads their durations.
 
 import { units } from "./format.js";
-import { tokenize } from "./lexer.js";
-import { promDuration } from "./windows.js";
-
-const overlap = units.m; // of consecutive evaluations, for samples that are sent in batches after their time
+import { significant, tokenize } from "./lexer.js";
 
 // operandOf returns an expression in a form that a comparison can follow, given its analysis.
 export function operandOf(expr, { type, operator = "" }) {
@@ -13,14 +10,13 @@ export function operandOf(expr, { type, operator = "" }) {
   return ["and", "or", "unless"].includes(operator) ? `(${text})` : text;
 }
 
-// withPeaks returns a condition that holds if a comparison did at any step since the previous evaluation. If the
-// threshold is NaN, it returns the values that would be compared.
-export function withPeaks({ expr, operator, threshold }, { interval, step }) {
-  const range = `[${promDuration(interval + Math.min(interval, overlap))}:${promDuration(Math.min(step, interval))}]`;
-  const test = Number.isNaN(threshold) ? "" : ` ${operator} ${threshold}`;
-  const extreme = { ">": "max", "<": "min" }[operator[0]];
-  if (extreme === undefined) return `last_over_time(((${expr})${test})${range})${test}`;
-  return `${extreme}_over_time((${expr})${range})${test}`;
+// withComparison returns an expression with another operator and number at its end, and all else as it is written. It
+// returns undefined unless the expression ends with a comparison.
+export function withComparison(expr, { operator, threshold }) {
+  const last = significant(tokenize(expr)).at(-1);
+  const end = last.start + last.text.length;
+  const match = /(?:[<>]=?|[=!]=)(\s*)[+-]?[\d.][\w.]*(?:[+-]\d+)?$/.exec(expr.slice(0, end));
+  return match === null ? undefined : expr.slice(0, match.index) + operator + match[1] + threshold + expr.slice(end);
 }
 
 // durationPattern matches a duration of a rule file, such as 90s or 1h30m.

@@ -24,8 +24,8 @@ const input = (name, text, more = {}) => fill(el("input", { name, autocomplete: 
 const area = (name, text, more = {}) => fill(el("textarea", { name, rows: 1, ...more }), text);
 const datalist = (id, choices) => el("datalist", { id }, options(choices));
 
-// definitionFields returns { root, editor, read() }. read returns the rule; onRun is called when its expression is
-// ready. below is shown under the expression.
+// definitionFields returns { root, editor, read(), edit() }. read returns the rule; onRun is called when its expression
+// is ready. below is shown under the expression.
 export function definitionFields(rule, { suggestions, onRun, below }) {
   const kind = el("select", { name: "kind", onchange: () => adapt() },
     options([["alert", "Alerting rule"], ["record", "Recording rule"]], "record" in rule ? "record" : "alert"));
@@ -61,6 +61,12 @@ export function definitionFields(rule, { suggestions, onRun, below }) {
     return { ...common, for: valueOf(pendingFor), keep_firing_for: valueOf(keepFiringFor),
       annotations: annotations.read() };
   }
+  // edit replaces the text of the expression or an annotation with what change makes of it.
+  function edit(key, change) {
+    const control = key === "expr" ? expr : known[key];
+    const text = change(valueOf(control));
+    if (text !== valueOf(control)) fill(control, text).dispatchEvent(new Event("change"));
+  }
   expr.required = true;
   expr.dispatchEvent(new Event("change")); // repaints the editor
   adapt();
@@ -68,7 +74,7 @@ export function definitionFields(rule, { suggestions, onRun, below }) {
     below, timing,
     el("fieldset", {}, el("legend", {}, "Labels"), severityField,
       datalist("severities", ["critical", "warning", "info"]), labels.root), texts];
-  return { root, editor, read };
+  return { root, editor, read, edit };
 }
 
 // pairFields edits the labels or annotations in values: those named in known with these controls, and the others in

@@ -1,7 +1,7 @@
 // The list of all rule groups with their rules and the status of their evaluation, failing ones first.
 
 import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
-import { hostAlertsButton } from "./alerthosts.js";
+import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice } from "./alerthosts.js";
 import { severityBadge } from "./alertlist.js";
 import { now, request } from "./api.js";
 import { el, every, keepFocus, update } from "./dom.js";
@@ -52,8 +52,10 @@ export function ruleList(root, search, signal) {
         fetchDelivery({ signal, deadline: 3 }).catch(() => undefined), // the list is useful without it
       ]);
       const hasAlerts = data.groups.some((group) => group.rules.some((rule) => rule.type === "alerting"));
-      update(notices, hasAlerts && noReceiverNotice(delivery));
-      groups = data.groups.map(prepare).sort((a, b) => a.state.rank - b.state.rank);
+      const hosts = await countWatchedHosts(data.groups, signal);
+      update(notices, hasAlerts && noReceiverNotice(delivery), watchedHostsNotice(hosts));
+      groups = data.groups.map((group) => prepare({ ...group, idle: group.file === hostAlertsFile && hosts === 0 }))
+        .sort((a, b) => a.state.rank - b.state.rank);
       update(problem, warnings.join("\n"));
       show();
     } catch (failure) {
@@ -68,6 +70,7 @@ const ruleStates = [
   { applies: (rule) => rule.state === "firing", kind: "bad", text: "firing" },
   { applies: (rule) => rule.state === "pending", kind: "poor", text: "pending" },
   { applies: (rule) => rule.health === "unknown", kind: "", text: "not evaluated yet" },
+  { applies: (_, group) => group.idle, kind: "poor", text: "no hosts" },
   { applies: () => true, kind: "good", text: "ok" },
 ];
 
@@ -77,7 +80,7 @@ function prepare(group) {
   const rules = group.rules.map((rule) => {
     const nth = seen.get(rule.name) ?? 0;
     seen.set(rule.name, nth + 1);
-    const rank = ruleStates.findIndex(({ applies }) => applies(rule));
+    const rank = ruleStates.findIndex(({ applies }) => applies(rule, group));
     const text = [group.file, group.name, rule.name, rule.query, rule.type, ruleStates[rank].text, rule.lastError,
       tags(rule.labels), ...Object.values(rule.annotations ?? {})].join(" ").toLowerCase();
     return { ...rule, rank, text, address: ruleAddress(group.file, group.name, rule.name, nth) };
@@ -88,14 +91,14 @@ function prepare(group) {
 
 const failingIn = (rules) => rules.filter((rule) => rule.health === "err").length;
 
-function stateOf({ rules, lastEvaluation, interval }) {
+function stateOf({ rules, lastEvaluation, interval, idle }) {
   const last = Date.parse(lastEvaluation);
   if (last < 0) return { rank: 2, kind: "poor", text: "not evaluated yet" };
   if (now() - last > Math.max(late * interval * 1000, 10_000)) {
     return { rank: 0, kind: "bad", text: `behind for ${duration(now() - last)}` };
   }
   if (failingIn(rules) > 0) return { rank: 1, kind: "bad", text: `${failingIn(rules)} failing` };
-  return { rank: 3, kind: "good", text: "evaluated" };
+  return { rank: 3, kind: idle ? "poor" : "good", text: "evaluated" };
 }
 
 // matching returns the groups that have rules with all the words of a search, with these rules as shown.

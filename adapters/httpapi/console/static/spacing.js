@@ -42,7 +42,7 @@ function keyOf(selector, query) {
 // spacingOf returns what measureSpacing has found for a query: the interval in milliseconds, which is 0 if unknown,
 // whether samples come on a schedule (regular), whether their times deviate from it (jitter), and whether their values
 // do not look like those of a counter (notCounter). single means that it found several series and none with a second
-// sample, as with a tag for each event.
+// sample, as with a tag for each event. histogram is set if the samples are native histograms.
 export function spacingOf(query) {
   return widest(selectorsOf(query).map((selector) => cache.get(keyOf(selector, query))?.spacing ?? unknown));
 }
@@ -153,7 +153,8 @@ async function gapsOf(series, lookback, to) {
   const { result } = await get("/api/v1/query", { query, time: iso(to), limit: seriesRead ** 2 });
   return result.map(({ metric, values, histograms }) => {
     const points = (values ?? histograms).map(([time, value]) => [Math.round(time * 1000), Number(value)]);
-    const gaps = points.slice(1).map(([time, value], i) => ({ ms: time - points[i][0], change: value - points[i][1] }));
+    const gaps = points.slice(1).map(([time, value], i) =>
+      ({ ms: time - points[i][0], change: value - points[i][1], histogram: values === undefined }));
     return [idOf(metric), gaps.filter(({ ms }) => ms > 0)];
   });
 }
@@ -175,6 +176,7 @@ function spacingOfGaps(steps) {
   return {
     interval: rounded(mean),
     regular,
+    histogram: steps[0].histogram,
     notCounter: fallsOften || (!regular && steps.every(({ change }) => change <= 0)),
     jitter: gaps.filter((gap) => gap % rounded(mean) !== 0).length > 1,
   };
@@ -194,5 +196,6 @@ function widest(spacings) {
   const interval = Math.max(...known.map((spacing) => spacing.interval));
   const jitter = known.some((spacing) => spacing.jitter || interval % spacing.interval !== 0);
   const notCounter = known.some((spacing) => spacing.notCounter);
-  return { interval, regular: known.every(({ regular }) => regular), jitter, notCounter };
+  const histogram = known.every((spacing) => spacing.histogram);
+  return { interval, regular: known.every(({ regular }) => regular), jitter, notCounter, histogram };
 }

@@ -44,7 +44,7 @@ export class Suggestions {
     return this.#list("tag_values", [["metric", metric], ["key", key], ["limit", valuesMax]]);
   }
 
-  // loadMetadata resolves when describe and isCounter know the metrics. It never rejects: everything works without
+  // loadMetadata resolves when describe and typeOf know the metrics. It never rejects: everything works without
   // metadata, which a token for some series may not read.
   loadMetadata() {
     const keep = ({ data }) => {
@@ -67,10 +67,8 @@ export class Suggestions {
     return [type !== "unknown" && type, help].filter(Boolean).join(" · ");
   }
 
-  // isCounter reports whether a metric only grows by its type, as the sums and buckets of histograms also do.
-  isCounter(metric) {
-    const type = this.#about(metric)?.type;
-    return type === "counter" || (["histogram", "summary"].includes(type) && /_(bucket|sum|count)$/.test(metric));
+  typeOf(metric) {
+    return this.#about(metric)?.type;
   }
 
   async #metricChoices(otherwise) {

@@ -1,4 +1,4 @@
-// The timeline of a rule's preview: a row for each series, with the spans in which it is pending and firing.
+// The timeline of a rule's alerts: a row for each series, with the spans in which it is pending and firing.
 
 import { el } from "./dom.js";
 import { duration, moment } from "./format.js";
@@ -11,14 +11,16 @@ const spanWidthMin = 3; // keeps a single evaluation in a month visible
 
 export const fired = (alerts) => alerts.filter(({ firedAt }) => firedAt !== null);
 
-// timeline returns the rows for a result of replay, the series that fire longest first.
-export function timeline({ series, from, to }) {
+// timeline returns the rows for a result of replay, the series that fire longest first. Real alerts have the address
+// of their chart, and are shown only while they fire, so they need no key.
+export function timeline({ series, from, to }, { hasKey = true } = {}) {
   const firingTime = (alerts) => fired(alerts).reduce((sum, { firedAt, endedAt }) => {
     return sum + Math.min(to, endedAt) - Math.max(from, firedAt);
   }, 0);
   const rest = named(series.map((one) => ({ ...one, metric: "", firing: firingTime(one.alerts) })), {})
     .sort((a, b) => b.firing - a.firing);
-  const heading = el("span", {}, rest[0].name && rest[0].shared ? `Alerts with ${rest[0].shared}` : "Alerts");
+  const shared = rest[0].name && rest[0].shared;
+  const heading = el("span", {}, shared ? `Alerts with ${shared}` : "Alerts");
   const rows = el("div");
   const more = el("button", { type: "button", class: "quiet", onclick: () => extend(100).firstChild.focus() });
   function extend(count) {
@@ -30,13 +32,15 @@ export function timeline({ series, from, to }) {
   }
   extend(rowsAtOnce);
   const key = ["pending", "firing"].map((state) => el("span", {}, el("i", { class: state }), state));
-  return el("div", { class: "timeline" }, el("p", { class: "soft states" }, heading, key), rows, more);
+  const caption = (hasKey || shared) && el("p", { class: "soft states" }, heading, hasKey && key);
+  return el("div", { class: "timeline" }, caption, rows, more);
 }
 
 function row({ name, fullName, alerts, firing }, range) {
   const count = fired(alerts).length;
   const outcome = count === 0 ? "only pending" : `${count.toLocaleString("en")} × firing, ${duration(firing)}`;
-  const listed = alerts.slice(-alertsListed).reverse().map((alert) => el("li", {}, inWords(alert, range.to)));
+  const listed = alerts.slice(-alertsListed).reverse().map((alert) =>
+    el("li", {}, el(alert.address ? "a" : "span", { href: alert.address }, inWords(alert, range.to))));
   const earlier = alerts.length - listed.length;
   return el("details", {},
     el("summary", {}, el("span", {}, name || fullName || "no labels"), el("span", { class: "soft" }, outcome),
@@ -44,10 +48,10 @@ function row({ name, fullName, alerts, firing }, range) {
     el("ul", { class: "soft" }, listed, earlier > 0 && el("li", {}, `${earlier.toLocaleString("en")} earlier ones`)));
 }
 
-function inWords({ activeAt, firedAt, endedAt }, to) {
+function inWords({ activeAt, firedAt, endedAt, beganEarlier }, to) {
   const start = firedAt ?? activeAt;
   const length = endedAt > to ? "until the end of the range" : `for ${duration(endedAt - start)}`;
-  return `${moment(start)}: ${firedAt === null ? "pending" : "firing"} ${length}`;
+  return `${beganEarlier ? "Since before " : ""}${moment(start)}: ${firedAt === null ? "pending" : "firing"} ${length}`;
 }
 
 // bar draws pending spans thinner than firing ones, so that they differ without colours, too.

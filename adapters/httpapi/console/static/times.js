@@ -7,14 +7,16 @@ import { milliseconds, moment } from "./format.js";
 import { isAggregate } from "./functions.js";
 import { isMoving, readMoment, writeMoment } from "./moments.js";
 import { calendar, fixed, iso, linesMax, moves, queries, range, spans, windowOf, windows } from "./query.js";
+import { isOpen } from "./range.js";
 import { hasWindows } from "./windows.js";
 import { localZone, preferZone, useZone, zoneName, zones } from "./zone.js";
 
 // timeRange returns the presets and the fields From, To and Refresh for a chart's { span, from, to, refresh }. Each
-// change calls go with the next chart. extra are fields to put before Refresh.
-export function timeRange(chart, go, extra = []) {
+// change calls go with the next chart. extra are fields to put before Refresh, and more are further presets.
+export function timeRange(chart, go, extra = [], more = ["all"]) {
   const isPreset = chart.from === "" && chart.to === "";
-  const presets = [...new Set([...spans, chart.span])].sort((a, b) => milliseconds(a) - milliseconds(b));
+  const presets = [...new Set([...spans, chart.span])].filter((span) => span !== "all")
+    .sort((a, b) => milliseconds(a) - milliseconds(b)).concat(more);
   const preset = (span) => el("button", {
     type: "button", "aria-current": isPreset && span === chart.span ? "true" : null,
     onclick: () => go({ ...chart, span, hasSpan: true, from: "", to: "" }),
@@ -25,7 +27,7 @@ export function timeRange(chart, go, extra = []) {
       const by = direction * (to - from) / 2;
       go(zoomed(chart, from + by, to + by));
     };
-    return el("button", { type: "button", "aria-label": label, title: label, onclick }, text);
+    return el("button", { type: "button", "aria-label": label, title: label, disabled: isOpen(chart), onclick }, text);
   };
   return el("div", { class: "times" },
     el("div", { class: "tabs", role: "group", "aria-label": "Time range" },
@@ -84,18 +86,18 @@ function zone(chart, go) {
 function end(chart, name, label, go) {
   const { from, to } = range(chart);
   const at = { from, to }[name];
-  const usual = { from: `-${chart.span}`, to: "now" }[name];
+  const usual = (chart.span === "all" ? { from: "oldest", to: "newest" } : { from: `-${chart.span}`, to: "now" })[name];
   const shown = chart[name] === "" ? usual : isMoving(chart[name]) ? chart[name] : writeMoment(at, name === "to");
   const change = ({ target: input }) => {
     const text = input.value.trim();
     const ms = readMoment(text, now(), name === "to");
-    const isValid = text === "" || Number.isFinite(ms);
+    const isValid = text === "" || text === usual || Number.isFinite(ms);
     input.setCustomValidity(isValid ? "" : "Write 2026-12-22, 2026-12-22 10:30, -3d, or now");
     if (!input.reportValidity()) return;
     go(withEnd(chart, name, text === usual ? "" : text, ms));
   };
   return el("label", {}, label, el("input", {
-    name, value: shown, size: Math.max(10, shown.length), title: moment(at), onchange: change,
+    name, value: shown, size: Math.max(10, shown.length), title: !isOpen(chart) && moment(at), onchange: change,
     autocomplete: "off", spellcheck: "false",
   }));
 }
@@ -107,6 +109,6 @@ function withEnd(chart, name, text, ms) {
   if (isPreset) return { ...next, span: text.slice(1), hasSpan: true, from: "" };
   const ends = range(next);
   if (ends.from < ends.to) return next;
-  if (name === "from" && isMoving(text)) return { ...next, to: "" };
+  if (name === "from" && isMoving(text)) return { ...next, to: chart.span === "all" ? "now" : "" };
   return name === "from" ? { ...next, to: iso(ms + to - from) } : { ...next, from: iso(ms - to + from) };
 }

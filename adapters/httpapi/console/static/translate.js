@@ -2,7 +2,7 @@
 // the window, so it stays right when the time range changes.
 
 import { units } from "./format.js";
-import { isAcrossSeries } from "./functions.js";
+import { isAcrossSeries, keepsSeries } from "./functions.js";
 import { conditionsOf, groupLabels, quoteLabel, selectorOf } from "./selector.js";
 import { spacingOf } from "./spacing.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
@@ -15,7 +15,8 @@ export function promqlOf(query) {
   const { agg } = query;
   const selector = selectorOf(query);
   const labels = groupLabels(query).map(quoteLabel).join(", ");
-  const across = (operator, inner) => `${operator}${labels === "" ? "" : ` by (${labels}) `}(${inner})`;
+  const grouping = labels === "" ? "" : ` by (${labels}) `;
+  const across = (operator, inner) => (keepsSeries(query) ? inner : `${operator}${grouping}(${inner})`);
   const window = query.view && isAcrossSeries(query) ? "$__interval" : "$__window"; // a table has their last value
   const overWindow = (name) => `${name}(${selector}[${window}])`;
   const perSecond = (name) => across("sum", `${name}(${selector}[$__rate_interval])`);
@@ -26,11 +27,16 @@ export function promqlOf(query) {
   switch (agg) {
     case "series_sum": return across("sum", current(query));
     case "series_count": return across("count", current(query));
-    case "series_avg":
+    case "series_each": case "series_avg":
       if (hasGaps || (wide && width > lookback)) return across("avg", overWindow("avg_over_time"));
       if ((regular || interval === 0) && width <= Math.max(lookback, interval)) return across("avg", current(query));
-      return across("avg", `${overWindow("avg_over_time")} or ${current(query)}`); // one sample does not stand for all
-    case "series_rate": return perSecond("rate");
+      // One sample does not stand for all. Only one operand has the metric's name, which would split each line in two.
+      return `avg${keepsSeries(query) ? " without () " : grouping}(${overWindow("avg_over_time")} or ${current(query)})`;
+    case "series_each_rate": case "series_rate": return perSecond("rate");
+    case "series_p50": case "series_p95": case "series_p99": {
+      const buckets = promqlOf({ ...query, agg: labels ? "series_rate" : "series_each_rate", by: `${query.by},le` });
+      return `histogram_quantile(${quantileOf(agg.replace("series_", ""))}, ${buckets})`;
+    }
     case "rate": case "increase": case "delta": // which need two samples in their range
       if (wide || query.view) return across("sum", overWindow(agg));
       if (agg === "rate") return perSecond("rate");
@@ -47,7 +53,7 @@ export function promqlOf(query) {
 
 // current returns the expression for the value of each series at a time. A plain selector is best, because it ends a
 // series at its stale marker; but it misses samples that are far apart, or that come in bursts between two steps.
-function current(query) {
+export function current(query) {
   const { interval, regular } = spacingOf(query);
   const width = widthOf(windowOf(query));
   const needed = regular ? 1.5 * interval : Math.max(4 * interval, width);
@@ -73,10 +79,11 @@ export function sqlOf(query) {
   const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;
   const labels = groupLabels(query).map(column);
   if (value === undefined) {
-    const columns = [...labels, `value AS ${agg}`].join(", ");
+    const named = [...(query.view ? [] : ["time"]), ...labels, `value AS ${agg}`];
+    const columns = keepsSeries(query) ? "*" : named.join(", ");
     const promql = literal(promqlOf(query).replaceAll("$__window", query.view ? "$__range" : "$__interval"));
     if (query.view) return `SELECT ${columns}\nFROM promql(${promql}, $to)`;
-    return `SELECT time, ${columns}\nFROM promql(${promql}, $from, $to, $window)\nORDER BY time`;
+    return `SELECT ${columns}\nFROM promql(${promql}, $from, $to, $window)\nORDER BY time`;
   }
   const conditions = ["time BETWEEN $from AND $to", ...conditionsOf(filters).map(condition)];
   return `SELECT ${[...(query.view ? [] : ["$bucket AS start"]), ...labels, `${value} AS ${name(agg)}`].join(", ")}

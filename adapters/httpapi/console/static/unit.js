@@ -82,7 +82,7 @@ export function unitOf(query, analysis) {
   if (query.mode === "sql") return "number";
   if (query.mode === "promql") return unitOfExpression(analysis);
   if (query.agg.endsWith("count")) return "number";
-  const unit = unitOfName(query.metric);
+  const unit = unitOfName(query.agg.startsWith("series_p") ? query.metric.replace(/_bucket$/, "") : query.metric);
   if (query.agg.endsWith("rate")) return perSecond(unit);
   return ["increase", "delta", "stddev"].includes(query.agg) ? difference(unit) : unit;
 }

@@ -6,9 +6,7 @@ import { duration, moment } from "./format.js";
 import { counted } from "./pager.js";
 import { mostAtOnce, seriesMax } from "./replay.js";
 import { fired } from "./timeline.js";
-import { wholeOf, withUnit } from "./unit.js";
-
-const far = 10; // the factor between a threshold and all values that suggests a wrong unit
+import { withUnit } from "./unit.js";
 
 export const seriesCount = ({ length }) => `${length > seriesMax ? `more than ${seriesMax}` : length} series`;
 
@@ -70,27 +68,13 @@ function recorded(result, ruleLabels) {
 }
 
 // doubts says why a rule may not do what its author means.
-export function doubts({ range }, { interval }, values) {
-  const isShort = range * 1000 < interval;
+export function doubts({ pendingFor }, { range }, { interval }, { threshold, unit }) {
+  const isShort = range * 1000 < interval && !(pendingFor > 0); // a lasting condition shows in any range
   return [
     isShort && `A range of ${duration(range * 1000)} is shorter than the ${duration(interval)} between evaluations, ` +
       "so the rule misses the samples in between. Make the range longer than the interval.",
-    farThreshold(values),
+    unit === "ratio" && threshold > 1 && `The threshold is ${withUnit(threshold, unit)}. Check its unit.`,
   ].filter(Boolean);
-}
-
-function farThreshold({ result, threshold, unit }) {
-  const seen = result.flatMap(({ values }) => values.map(([, value]) => Number(value))).filter(Number.isFinite);
-  if (!threshold || seen.length === 0) return ""; // zero is the same in any unit
-  const [least, greatest] = [Math.min, Math.max].map((pick) => seen.reduce((a, b) => pick(a, b)));
-  const size = Math.max(-least, greatest);
-  const isShare = size <= wholeOf(unit); // 90 % is a sound threshold for an idle host, too
-  const tooLarge = Math.abs(threshold) > (isShare ? wholeOf(unit) : far * size || Infinity);
-  const tooSmall = far * Math.abs(threshold) < Math.max(least, -greatest);
-  if (!tooLarge && !tooSmall) return "";
-  const ends = new Set([withUnit(least, unit), withUnit(greatest, unit)]);
-  return `The threshold ${withUnit(threshold, unit)} is far ${threshold > greatest ? "above" : "below"} all values ` +
-    `in this preview (${[...ends].join(" to ")}). Check its unit.`;
 }
 
 // caveats says where the preview differs from what the node would have done.

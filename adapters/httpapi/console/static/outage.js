@@ -1,0 +1,40 @@
+// @ts-check
+// The notice above every page that says which node is down, and what still works.
+
+import { request } from "./api.js";
+import { problemList } from "./cluster.js";
+import { el, update } from "./dom.js";
+
+/** @typedef {{ node_id: string, role: string, problems?: { code: string }[] }} Health */
+
+const membersMaxAge = 300_000; // milliseconds
+
+/** @type {{ id: string, address: string }[]} the other nodes, which cannot be listed once this one is down */
+let others = [];
+let self = "";
+let dueAt = 0;
+
+/** @param {Health} health */
+async function rememberOthers({ node_id: id, role }) {
+  if (role === "embedded" || performance.now() < dueAt) return;
+  dueAt = performance.now() + membersMaxAge;
+  /** @type {{ nodes: typeof others }} */
+  const { nodes } = await request("/cluster", { deadline: 10 }).catch(() => ({ nodes: others }));
+  self = id;
+  others = nodes.filter((node) => node.id !== id);
+}
+
+/**
+ * @param {HTMLElement} root
+ * @param {{ value?: Health, failure?: { code: string } }} health
+ */
+export function showOutage(root, { value, failure }) {
+  if (value !== undefined) rememberOthers(value);
+  if (others.length === 0 || !["unreachable", "timeout"].includes(failure?.code ?? "")) {
+    update(root, problemList(value?.problems?.filter(({ code }) => code === "nodes_silent")));
+    return;
+  }
+  update(root, el("p", { class: "alarm row wrap" },
+    el("strong", {}, `${self}, which serves this page, does not respond. Try another node:`),
+    others.map(({ id, address }) => el("a", { href: `//${address}/ui/${location.hash}` }, id))));
+}

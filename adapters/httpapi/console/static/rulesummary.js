@@ -1,0 +1,45 @@
+// @ts-check
+// The summary of a rule that is made from a chart. It names the series, the value and the threshold.
+
+import { metricNames, skeleton } from "./lexer.js";
+import { writeQuantity } from "./quantity.js";
+
+/** @typedef {{ text: string, ending: string }} Summary whose ending has the threshold */
+
+/** @type {Record<string, string>} */
+export const operators = {
+  ">": "above", ">=": "at least", "<": "below", "<=": "at most", "==": "equal to", "!=": "other than",
+};
+
+const labels = '{{ range $k, $v := $labels }}{{ if ne $k "__name__" }} {{ $k }}={{ $v }}{{ end }}{{ end }}';
+const number = '{{ printf "%.6g" $value }}';
+/** @type {Record<string, string | undefined>} */
+const values = {
+  bytes: "{{ humanize1024 $value }}B", bytespersecond: "{{ humanize1024 $value }}B/s", persecond: `${number}/s`,
+  seconds: "{{ humanizeDuration $value }}", milliseconds: `${number} ms`,
+  ratio: "{{ humanizePercentage $value }}", percent: `${number}%`,
+};
+
+/**
+ * @param {import("./analysis.js").Comparison} comparison whose threshold is NaN if it has none
+ * @param {string} unit
+ * @returns {Summary}
+ */
+export function summaryOf({ expr, operator, threshold }, unit) {
+  const metrics = metricNames(expr);
+  const isDerived = /\b(bool|count|time)\b/.test(skeleton(expr)); // "probe_success is 1" must not count failures
+  const subject = metrics.length === 1 && !isDerived ? metrics[0] : "The value";
+  const ending = `(${operators[operator]} ${Number.isNaN(threshold) ? "its limit" : writeQuantity(threshold, unit)})`;
+  return { text: `${subject}${labels} is ${values[unit] ?? number} ${ending}`, ending };
+}
+
+/**
+ * updateSummary returns the text of a summary for another condition. In an edited one only the threshold changes.
+ * @param {string} text
+ * @param {Summary} before
+ * @param {Summary} after
+ */
+export function updateSummary(text, before, after) {
+  if (text === before.text) return after.text;
+  return before.ending === "" ? text : text.replace(before.ending, after.ending);
+}
