@@ -103,11 +103,37 @@ func stoppedEvents(t *testing.T, u *user) {
 	u.writeCounter("bought,host=stopped", now, 1200, 600, 10)
 	u.writeCounter("bought,host=closed", now, 90_600, 90_000, 10)
 	got := u.queryAt(u.expressionOfAlert("metric=bought&agg=count", "< 5"), now)
-	if want := fmt.Sprintf(`[{"metric":{"host":"stopped"},"value":[%d,"0"]}]`, now.Unix()); !strings.Contains(got, want) {
+	if want := fmt.Sprintf(
+		`[{"metric":{"host":"stopped"},"value":[%d,"0"]}]`,
+		now.Unix(),
+	); !strings.Contains(
+		got,
+		want,
+	) {
 		t.Errorf("too few events: %s, want %s", got, want)
 	}
 	if got := u.queryAt(u.expressionOfAlert("metric=bought&agg=min", "< 5"), now); strings.Contains(got, "host") {
 		t.Errorf("a value that has ended: %s, want no alert", got)
+	}
+
+	u.alertOn(chartAlert{address: inPromQL + "sum(count_over_time(bought[5m]))", condition: "< 5"}, "Few")
+	u.write("[name=expr]", "sum by (host) (count_over_time(bought[5m]))")
+	u.await("document.querySelector('.threshold code').textContent.includes('or 0 * sum by (host)')")
+}
+
+// busyEvents has one high event, which the next one replaces within a second.
+func busyEvents(t *testing.T, u *user) {
+	t.Helper()
+	now := time.Now().Truncate(time.Second)
+	var lines strings.Builder
+	for i := range 300 {
+		at := now.Add(time.Duration(i/5-60)*time.Second + time.Duration(10<<(i%5))*time.Millisecond)
+		fmt.Fprintf(&lines, "took,host=a value=%d %d\n", 50+map[int]int{151: 60_000}[i], at.UnixNano())
+	}
+	u.ruleRequest(http.MethodPost, "/write", lines.String())
+	expression := u.expressionOfAlert("metric=took&agg=series_each&by=", "> 500")
+	if got := u.queryAt(expression, now); !strings.Contains(got, "host") {
+		t.Errorf("%s gives %s, want the peak", expression, got)
 	}
 }
 
@@ -126,7 +152,7 @@ func conditionsRoundTrip(t *testing.T, u *user) {
 			const comparison = { expr, operator: any(">", ">=", "<", "<=", "==", "!="), threshold };
 			const timing = { interval: any(4000, 60000), pendingFor: any(0, 60000) };
 			const text = chartcondition.writeCondition(chart, comparison, timing);
-			const read = chartcondition.readCondition(text, timing);
+			const read = chartcondition.readCondition(text, { ...timing, interval: 30000 });
 			if (JSON.stringify(read?.comparison) !== JSON.stringify(comparison)) return text;
 			const shown = quantity.writeQuantity(threshold, unit);
 			if (quantity.parseQuantity(shown, unit) !== threshold) return threshold + " as " + shown;
@@ -166,7 +192,7 @@ func (u *user) writeCounter(series string, now time.Time, oldest, newest, interv
 // expressionOfAlert fills in an alert on a chart of Explore, and returns the expression that it would save.
 func (u *user) expressionOfAlert(chart, condition string) string {
 	u.t.Helper()
-	u.alertOn(chartAlert{address: "#/explore?by=host&" + chart, condition: condition}, "High")
+	u.alertOn(chartAlert{address: "#/explore?" + chart + "&by=host", condition: condition}, "High")
 	const saved = "document.querySelector('.threshold code').textContent"
 	u.await(fmt.Sprintf("%s.includes(%q)", saved, condition+" #"))
 	expression, err := browser.Evaluate[string](u.page, saved)

@@ -48,6 +48,7 @@ func laterImport(u *user, p *node.Process) {
 	defer u.moveTo("")
 	loadMonth(u, p, "signups", time.July)
 	u.moveTo("America/Los_Angeles")
+	u.putDashboard(p, "growth", "", savedChart{"Load", "metric=node_load1&window=1d&zone=America/Los_Angeles"})
 	u.visit("#/metrics?find=signups")
 	u.click("signups")
 	u.awaitChart(fieldValues("from zone"), "oldest|UTC")
@@ -74,7 +75,9 @@ func laterImport(u *user, p *node.Process) {
 		u.see("a value each 1mo")
 		records, err := u.page.CSVOf("CSV with dates")
 		u.must(err)
-		if got, want := fmt.Sprint(records[1:]), "[[2025-06-01 1290] [2025-07-01 1300] [2025-08-01 1300]]"; got != want {
+		if got, want := fmt.Sprint(
+			records[1:],
+		), "[[2025-06-01 1290] [2025-07-01 1300] [2025-08-01 1300]]"; got != want {
 			u.t.Errorf("in %s the months are %s, want %s", zone, got, want)
 		}
 	}
@@ -83,10 +86,17 @@ func laterImport(u *user, p *node.Process) {
 func frozenPanel(u *user, p *node.Process) {
 	loadMonth(u, p, "rent", time.July)
 	loadMonth(u, p, "rent", time.August)
-	u.putDashboard(p, "frozen", "",
+	u.putDashboard(
+		p,
+		"frozen",
+		"",
 		savedChart{"Total", "metric=rent&agg=sum&view=stat&from=2025-07-01T00:00:00Z&to=2025-07-31T00:00:01Z"},
 		savedChart{"Now", "metric=rent&agg=series_each&view=stat"},
-		savedChart{"SQL", "mode=sql&view=stat&span=all&sql=SELECT sum(value) FROM rent WHERE time BETWEEN $from AND $to"})
+		savedChart{
+			"SQL",
+			"mode=sql&view=stat&span=all&sql=SELECT sum(value) FROM rent WHERE time BETWEEN $from AND $to",
+		},
+	)
 	u.visit("#/dashboards?name=frozen")
 	u.awaitPanels(panelStats, "1300|No data|2600")
 	u.click("Edit the dashboard")

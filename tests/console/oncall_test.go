@@ -60,6 +60,7 @@ func tableOfHosts(t *testing.T, u *user) {
 	}
 
 	var lines strings.Builder
+	fmt.Fprintln(&lines, "node_uname_info,instance=pushed value=1", time.Now().Add(-10*time.Minute).UnixNano())
 	for age := range 3 {
 		at := time.Now().Add(-time.Duration(age) * time.Minute).UnixNano()
 		fmt.Fprintln(&lines, "up,job=node,instance=dead value=0", at)
@@ -84,8 +85,8 @@ func tableOfHosts(t *testing.T, u *user) {
 	const rows = "[...document.querySelectorAll('.hosts tbody tr')].map((r) => r.innerText.replace(/\\s+/g, ''))"
 	const busiest = "h7up95%30%/40%"
 	u.visit("#/")
-	u.see("499 of 500 up", "Host alerts watch 500 hosts")
-	u.wantText(rows+".slice(0, 4)", "deaddown–––,h300up10%30%/var99%,"+busiest+",h0up10%30%/40%")
+	u.see("499 of 501 up", "Host alerts watch 500 hosts")
+	u.wantText(rows, "deaddown–––,pushednodata–––,h300up10%30%/var99%,"+busiest+",h0up10%30%/40%")
 	u.click("Show more hosts")
 	u.wantText(rows+".length", "105")
 	u.click("h7")

@@ -48,6 +48,7 @@ func TestRules(t *testing.T) {
 	u.run("the condition of a chart", conditionOfChart)
 	u.run("a reopened rule has its condition", reopenedRules)
 	u.run("events that stop count as 0", stoppedEvents)
+	u.run("the rule of a chart sees all events", busyEvents)
 	u.run("failing analysis", failingAnalysis)
 	u.run("the rule of a chart sees a late sample", lateSample)
 	u.run("expressions", ruleExpressions)

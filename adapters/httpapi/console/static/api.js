@@ -18,7 +18,7 @@ export class RequestError extends Error {
 
 // setToken stores the token for this tab, or with stay for all tabs until forgetToken.
 export function setToken(token, { stay = false } = {}) {
-  (stay ? sessionStorage : localStorage).removeItem(tokenKey);
+  sessionStorage.removeItem(tokenKey); // which takes precedence
   (stay ? localStorage : sessionStorage).setItem(tokenKey, token);
 }
 

@@ -79,7 +79,9 @@ export class Board {
     this.turn = new AbortController();
     const { signal } = this.turn;
     const zoned = this.panels.filter(({ zone }) => zone !== null);
-    const zone = (zoned.find(({ window }) => window !== "auto") ?? zoned[0])?.zone ?? parameters.get("zone");
+    const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
+      zoned.find(({ window }) => window !== "auto") ?? zoned[0];
+    const zone = leading?.zone ?? parameters.get("zone");
     if (zone === null || !useZone(zone)) useZone(preferredZone());
     const saved = this.panels.map((panel) => timeOf(panel.template));
     const inURL = timeOf(read(parameters.toString()));

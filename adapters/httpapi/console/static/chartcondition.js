@@ -16,7 +16,8 @@ const overlap = units.m; // of consecutive evaluations, for samples that are sen
 const lookback = 5 * units.m; // for which a value lasts, as in PromQL
 
 /** eventTotal matches a sum or count of samples. It captures the grouping, the selector and the window. */
-export const eventTotal = /^sum(\s*by\s*\([^()]*\)\s*|)\((?:sum|count)_over_time\(([\w:]*(?:\{.*\})?)\[(\w+)\]\)\)$/s;
+export const eventTotal =
+  /^sum(\s*by\s*\([^()]*\)\s*|)\((?:sum|count)_over_time\(([\w:]*(?:\{(?:[^"}]|"(?:[^"\\]|\\.)*")*\})?)\[(\w+)\]\)\)$/s;
 
 /** @param {Comparison} comparison */
 function holdsAtZero({ operator, threshold }) {
@@ -66,7 +67,8 @@ const wrappers = [
 ];
 
 /**
- * readCondition is the inverse of writeCondition. It returns undefined for any text that this would not write.
+ * readCondition is the inverse of writeCondition. It returns undefined for any text that this would not write, at
+ * any interval of the group.
  * @param {string} text
  * @param {Timing} timing
  */
@@ -74,8 +76,9 @@ export function readCondition(text, timing) {
   const match = /^(.*) ([<>]=?|[=!]=) (\S+) # chart of (\w+), unit (\w+), step (\d+s)$/s.exec(text);
   if (match === null) return undefined;
   const [, values, operator, number, kind, unit, step] = match;
+  const shape = (/** @type {string} */ expr) => expr.replace(/\[\w+:\w+\]/g, "");
   return wrappers.flatMap((wrapper) => wrapper.exec(values)?.[1] ?? []).map((expr) => ({
     chart: { expr, kind, unit, step: parseDuration(step), total: 0, isOperand: true },
     comparison: { expr, operator, threshold: Number(number) },
-  })).find(({ chart, comparison }) => writeCondition(chart, comparison, timing) === text);
+  })).find(({ chart, comparison }) => shape(writeCondition(chart, comparison, timing)) === shape(text));
 }

@@ -40,16 +40,18 @@ export async function watchedOf(chart) {
   if (failure !== undefined) throw failure;
   const analysis = await analyzeQuery(query);
   const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
-  const isGauge = query.mode === "form" && query.agg === "series_each" && query.window === "auto";
+  const { interval, regular } = spacingOf(query);
+  const isBusy = !regular && interval > 0 && interval < units.m; // its last event does not stand for the others
+  const isGauge = query.mode === "form" && query.agg === "series_each" && query.window === "auto" && !isBusy;
   let source = promql;
   if (query.mode === "form") source = (isGauge ? current : promqlOf)({ ...query, window });
   const expr = fillVariables(source, query, { step: widthOf(window) });
   const total = addsOverTime(query, analysis) ? widthOf(window) : 0;
-  const hasGaps = !spacingOf(query).regular && source.includes("__window") && widthOf(window) < totalWidth;
+  const hasGaps = !regular && source.includes("__window") && widthOf(window) < totalWidth;
   const otherKind = hasGaps && total === 0 ? "events" : "series";
   return {
     expr,
-    kind: total > 0 && await addsEvents(expr) ? "totals" : otherKind,
+    kind: await addsEvents(expr) ? "totals" : otherKind,
     unit: unitOf(chart, analysis),
     step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
     total,

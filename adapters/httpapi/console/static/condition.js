@@ -3,7 +3,7 @@
 // has no condition, and mirror the comparison at the end of one that has.
 
 import { analyze } from "./analysis.js";
-import { writeCondition } from "./chartcondition.js";
+import { eventTotal, writeCondition } from "./chartcondition.js";
 import { el, field, options } from "./dom.js";
 import { duration } from "./format.js";
 import { skeleton } from "./lexer.js";
@@ -89,11 +89,12 @@ export class Condition {
   }
 
   /**
-   * An expression is the chart's while only its labels and ranges are edited.
+   * An expression is the chart's while only its labels, groups and ranges are edited.
    * @param {string} expr
    */
   chartOf(expr) {
-    return this.chart && skeleton(expr) === skeleton(this.chart.expr) ? this.chart : undefined;
+    const shape = (/** @type {string} */ text) => skeleton(text.replace(/^(\w+)\s+by\s*\([^()]*\)/, "$1"));
+    return this.chart && shape(expr) === shape(this.chart.expr) ? this.chart : undefined;
   }
 
   /**
@@ -164,6 +165,9 @@ export class Condition {
    */
   adviceOn(expr, { filters }) {
     if (this.chart === undefined || filters) return "Without a threshold, each series fires whenever it has a value.";
+    if (this.chart.kind === "totals" && !(this.chartOf(expr) && eventTotal.test(expr))) {
+      return "Unlike the chart's expression, this one does not become 0 when the events stop.";
+    }
     if (this.chart.total === 0 || expr !== this.chart.expr) return "";
     const empty = this.chart.kind === "totals" ? "it is 0 for each group of the last day" : "there is no alert";
     return `Each value is the total of the last ${duration(this.chart.total)}. Without samples in that time, ${empty}.`;

@@ -11,12 +11,15 @@ import { fillPromQL } from "./variables.js";
 /**
  * @typedef {{ metric: Record<string, string>, value: [number, string] }} Sample
  * @typedef {{ signal: AbortSignal, deadline?: number, instances?: string[], time?: string }} Scope by default all, now
- * @typedef {{ instance: string, up: boolean, usage: number[], mountpoint?: string, worst: number }} Host
+ * @typedef {{ instance: string, state: string, usage: number[], mountpoint?: string, worst: number }} Host
  */
 
 const high = 0.9; // as in the host alerts
 const rowsAtFirst = 5;
 const rowsAdded = 100;
+/** @type {Record<string, string>} by state, the worst first */
+const colours = { down: "bad", "no data": "poor", up: "good" };
+const rank = (/** @type {Host} */ { state }) => Object.keys(colours).indexOf(state);
 const collator = new Intl.Collator(undefined, { numeric: true });
 
 /**
@@ -47,28 +50,32 @@ export async function fetchHostStates(scope) {
  * @returns {Promise<Host[]>}
  */
 async function fetchHosts(scope) {
-  const states = await fetchHostStates(scope);
-  if (states.length === 0) return [];
+  // A host that pushes its metrics has no up of 0 when it fails.
+  const lately = 'group by (instance) (present_over_time(node_uname_info{instance=~"$instance"}[1h]))';
+  const [current, seen] = await Promise.all([fetchHostStates(scope), query(lately, scope)]);
+  const states = new Map(seen.map(({ metric }) => [metric.instance, "no data"]));
+  for (const { metric, value } of current) states.set(metric.instance, value[1] === "0" ? "down" : "up");
+  if (states.size === 0) return [];
   const [cpu, memory, disk] = await Promise.all([hostUsage.cpu, hostUsage.memory, hostUsage.disk].map(async (promql) =>
     new Map((await query(promql, scope)).map((sample) => [sample.metric.instance, sample]))));
-  return states.map(({ metric: { instance }, value }) => {
-    const up = value[1] !== "0";
+  return [...states].map(([instance, state]) => {
+    const up = state === "up";
     const usage = [cpu, memory, disk].map((column) => (up ? Number(column.get(instance)?.value[1]) : NaN));
     const mountpoint = up ? disk.get(instance)?.metric.mountpoint : undefined;
-    return { instance, up, usage, mountpoint, worst: Math.max(0, ...usage.filter(Number.isFinite)) };
-  }).sort((a, b) => Number(a.up) - Number(b.up) || b.worst - a.worst || collator.compare(a.instance, b.instance));
+    return { instance, state, usage, mountpoint, worst: Math.max(0, ...usage.filter(Number.isFinite)) };
+  }).sort((a, b) => rank(a) - rank(b) || b.worst - a.worst || collator.compare(a.instance, b.instance));
 }
 
 /**
  * @param {Host} host
  * @param {string[][]} parameters of its dashboard
  */
-function row({ instance, up, usage: [cpu, memory, disk], mountpoint }, parameters) {
+function row({ instance, state, usage: [cpu, memory, disk], mountpoint }, parameters) {
   const href = url("#/dashboards", [["name", "Hosts"], ["builtin", "1"], ["var-instance", instance], ...parameters]);
   const percent = (/** @type {number} */ share, round = Math.round) => el("span", { class: share > high && "problem" },
     Number.isFinite(share) ? `${round(Number((100 * share).toFixed(6)))} %` : "–");
   return el("tr", {}, el("th", { scope: "row" }, el("a", { href }, instance)),
-    el("td", {}, el("span", { class: `state ${up ? "good" : "bad"}` }, up ? "up" : "down")),
+    el("td", {}, el("span", { class: `state ${colours[state]}` }, state)),
     el("td", {}, percent(cpu)), el("td", {}, percent(memory)),
     el("td", { title: mountpoint }, el("span", { class: "soft" }, mountpoint), percent(disk, Math.ceil))); // as df does
 }
@@ -104,7 +111,7 @@ export class HostTable {
       this.#show();
     };
     const titles = ["Host", "State", "CPU", "Memory", "Fullest disk"];
-    const up = hosts.filter((host) => host.up).length;
+    const up = hosts.filter(({ state }) => state === "up").length;
     update(this.root, hosts.length > 0 && [
       el("h2", {}, "Hosts ", el("span", { class: "soft" }, `${count(up)} of ${count(hosts.length)} up, worst first`)),
       el("table", {}, el("thead", {}, el("tr", {}, titles.map((title) => el("th", { scope: "col" }, title)))),
