@@ -75,6 +75,7 @@ type Decoder struct {
 	metrics    otlptranslator.MetricNamer
 	units      otlptranslator.UnitNamer
 	names      otlptranslator.LabelNamer
+	translated translatedKeys
 	collisions collisions
 	identity   []label        // job and instance, sorted
 	promoted   []label        // of the resource, sorted; attributes of a data point take precedence
@@ -107,6 +108,7 @@ func (d *Decoder) Configure(o Options) {
 	t := o.Translation
 	utf8 := !t.TranslationStrategy.ShouldEscape()
 	d.options, d.metrics = o, otlptranslator.NewMetricNamer("", t.TranslationStrategy)
+	d.translated = translatedKeys{}
 	d.names = otlptranslator.LabelNamer{
 		UTF8Allowed: utf8, PreserveMultipleUnderscores: t.LabelNamePreserveMultipleUnderscores,
 		//nolint:staticcheck // SA1019: Prometheus has the option

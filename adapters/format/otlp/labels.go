@@ -151,8 +151,8 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		slices.SortStableFunc(attributes, byKey)
 	}
 	d.labels = d.labels[:0]
-	for _, a := range attributes {
-		name, err := d.names.Build(a.GetKey())
+	for i, a := range attributes {
+		name, err := d.labelName(i, a.GetKey())
 		if err != nil {
 			return fault.Wrap(err, fault.Invalid, "invalid_attribute", err.Error())
 		}
@@ -173,6 +173,24 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 		d.labels = append(d.labels, label{metric.TemporalityTag, metric.TemporalityDelta})
 	}
 	return nil
+}
+
+// translatedKeys has the label names of recent attributes by their position, since the data points of a metric mostly
+// have the same keys.
+type translatedKeys [16]struct{ key, name string }
+
+// labelName translates the key of the attribute at a position.
+func (d *Decoder) labelName(position int, key string) (string, error) {
+	last := &d.translated[position%len(d.translated)]
+	if last.name != "" && last.key == key {
+		return last.name, nil
+	}
+	name, err := d.names.Build(key)
+	if err == nil {
+		last.key = key
+		last.name = name
+	}
+	return name, err
 }
 
 // joinLabels sorts labels in place, drops the empty ones, and joins the values of those with the same name.
