@@ -172,10 +172,20 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 		Locator: n.locator, Contact: n, Clock: n, Timer: n, Observer: report,
 	})
 	n.admin = admin.New(admin.Config{
-		Membership: n.heartbeat,
-		Health:     states.Healthy{},
-		Self:       self.Node, View: n.view, Peers: n, Replicas: n, Recruiter: n.recruiter, Prober: n, Locator: n.locator,
-		RepairAfter: lead.RepairAfterDefault, Timer: n, Entropy: n, SecretOfNodes: true, Observer: events,
+		Membership:    n.heartbeat,
+		Health:        states.Healthy{},
+		Self:          self.Node,
+		View:          n.view,
+		Peers:         n,
+		Replicas:      n,
+		Recruiter:     n.recruiter,
+		Prober:        n,
+		Locator:       n.locator,
+		RepairAfter:   lead.RepairAfterDefault,
+		Timer:         n,
+		Entropy:       n,
+		SecretOfNodes: true,
+		Observer:      events,
 	})
 }
 

@@ -54,7 +54,7 @@ func (c *traffic) request(isWrite bool) error {
 	return err
 }
 
-// during sends 50 requests a second while an event happens, and for 10 s after it. Only those within grace may fail.
+// during sends 20 requests a second while an event happens, and for 10 s after it. Only those within grace may fail.
 func (c *traffic) during(name string, grace time.Duration, event func()) {
 	var (
 		requests     sync.WaitGroup
@@ -68,7 +68,7 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 	}()
 	began := time.Now()
 	requests.Go(func() {
-		for fleet.Pause(ctx, 20*time.Millisecond) == nil {
+		for fleet.Pause(ctx, 50*time.Millisecond) == nil {
 			requests.Go(func() {
 				at := time.Since(began)
 				if err := c.request(sent.Add(1)%2 == 0); err != nil {

@@ -202,8 +202,10 @@ func dropSeries(p *production) {
 		_, _ = fmt.Fprintln(w, `logins{kind="service"} 7`)
 	}))
 	p.t.Cleanup(target.Close)
-	job := fmt.Sprintf("scrape_configs:\n - job_name: app\n   scrape_interval: 2s\n   static_configs: [{targets: [%q]}]\n",
-		target.Listener.Addr())
+	job := fmt.Sprintf(
+		"scrape_configs:\n - job_name: app\n   scrape_interval: 2s\n   static_configs: [{targets: [%q]}]\n",
+		target.Listener.Addr(),
+	)
 	p.write(p.t, "prometheus.yml", job)
 	p.run(`for host in $hosts; do
 		put_files $host prometheus.yml
@@ -241,6 +243,16 @@ func (p *production) wantNoise(days int) {
 	p.await("raftmetrics export noise | wc -l", fmt.Sprint(days*noisePerDay))
 }
 
+func (p *production) resizeDisks(freeBytes int64) {
+	for _, number := range p.members {
+		data := p.path(number, "var/lib/raftmetrics")
+		var disk syscall.Statfs_t
+		p.check(syscall.Statfs(data, &disk))
+		size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + freeBytes
+		p.check(syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
+	}
+}
+
 // freeDisk moves the nodes to small disks, which old samples have filled.
 func freeDisk(p *production) {
 	const reserveBytes = 512 << 20
@@ -258,16 +270,14 @@ func freeDisk(p *production) {
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.
-		for _, number := range p.members {
-			data := p.path(number, "var/lib/raftmetrics")
-			var disk syscall.Statfs_t
-			p.check(syscall.Statfs(data, &disk))
-			size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + reserveBytes - 2<<20
-			p.check(syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
-		}
+		p.resizeDisks(reserveBytes - 2<<20)
 		return p.attempt(ctx, example{typed: "raftmetrics status | grep disk_full && ! raftmetrics write probe=1"})
 	})
-	p.follow("operations/node", "Full disk")
+	freeing, checking, _ := strings.Cut(section(p.t, "operations/node", "Full disk"), "\n3. ")
+	p.followText(freeing)
+	p.await("for host in $hosts; do raftmetrics write probe=1 --server https://$host:8080; done", "")
+	p.resizeDisks(4 * reserveBytes) // The test has too few samples to free as much as health needs.
+	p.followText(checking)
 	p.samples -= oldDays * samplesPerDay
 }
 
