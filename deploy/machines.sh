@@ -80,9 +80,10 @@ await_healthy() {
 	done
 }
 
-# restart_nodes HOST... restarts one node at a time, and stops if the cluster does not become healthy again.
+# restart_nodes HOST... restarts one node at a time, and only while the cluster is healthy.
 restart_nodes() {
 	local host
+	await_healthy "$1" || return
 	for host in "$@"; do
 		ssh "root@$host" 'systemctl restart raftmetrics' && await_healthy "$host" || return
 	done

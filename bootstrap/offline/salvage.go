@@ -19,6 +19,7 @@ import (
 type salvagingBuilder struct {
 	*nodeBuilder
 	archiveLost bool
+	hasShard    bool
 	losses      string // a line for each thing that the node lacks
 }
 
@@ -43,6 +44,14 @@ func (b *salvagingBuilder) InheritArchive(state archive.State) error {
 		state = backup.ArchiveAfterLoss(state, b.archiveLost)
 	}
 	return b.nodeBuilder.InheritArchive(state)
+}
+
+// Finish implements outbound.NodeBuilder.
+func (b *salvagingBuilder) Finish(ctx context.Context) error {
+	if !b.hasShard {
+		return fault.New(fault.Corrupt, "backup_damaged", "no shard of this backup has a usable head; try an older one")
+	}
+	return b.nodeBuilder.Finish(ctx)
 }
 
 // salvage unpacks a shard into a temporary directory, and passes what is intact to add.
@@ -76,6 +85,7 @@ func (b *salvagingBuilder) salvage(
 	if err != nil {
 		return err
 	}
+	b.hasShard = true
 	b.losses += backup.DescribeLoss(id, loss)
 	sealed, intact, err := files.OpenFile(ctx, head)
 	if err != nil {

@@ -110,7 +110,7 @@ func TestBalancer(t *testing.T) {
 
 	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
 	c.during("kill", 5*time.Second, p.service(2).Kill)
-	c.during("return", 0, func() { p.run("restart_nodes 10.0.0.2") })
+	c.during("return", 0, func() { p.run("start_nodes 10.0.0.2 && await_healthy 10.0.0.2") })
 	c.during("freeze", 5*time.Second, func() { p.check(p.service(3).Signal(syscall.SIGSTOP)) })
 	p.check(p.service(3).Signal(syscall.SIGCONT))
 	p.checkService()

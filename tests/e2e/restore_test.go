@@ -76,11 +76,12 @@ func TestRestorePastDamage(t *testing.T) {
 	s.check(os.Remove(sealed[0]))
 	f("store", "missing", "")
 
-	s.check(os.RemoveAll(filepath.Dir(sealed[0])))
-	s.wantOutput(0, "backup restore store --data-dir headless --allow-missing-shards", "Shard 1 lacks all its days")
+	heads, err := filepath.Glob(s.path("store/*/files/*.zst"))
+	s.check(err)
+	s.check(os.Remove(heads[0]))
+	s.wantOutput(0, "backup restore store --data-dir headless --allow-missing-shards", "lacks all its days")
 	s.start("headless")
-	s.write(1, 0)
-	if got := s.count("m"); got != "24" {
-		t.Errorf("%s samples in the shards that were lost, want the 24 new ones", got)
-	}
+	s.run(0, "verify", "")
+	s.check(os.RemoveAll(filepath.Dir(heads[0])))
+	s.wantOutput(1, "backup restore store --data-dir nothing --allow-missing-shards", "try an older one")
 }

@@ -164,6 +164,7 @@ func replaceNode(p *production) {
 func removeNode(p *production) {
 	p.follow(membershipGuide, "Add a node")
 	p.await("raftmetrics status", "HEALTHY 4 nodes…")
+	p.await("raftmetrics node ls -o json | grep -o makes_backups | wc -l", "1")
 	p.follow(membershipGuide, "Remove a node")
 	p.members = []int{2, 3, 4}
 }
@@ -264,7 +265,7 @@ func freeDisk(p *production) {
 			p.t.Skipf("a full disk needs the right to mount a tmpfs: %v", err)
 		}
 		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
-		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && restart_nodes $host")
+		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && start_nodes $host && await_healthy $host")
 	}
 	p.writeNoise(8)
 	p.run("raftmetrics flush")

@@ -70,7 +70,8 @@ func (s *session) confirmDeletion(ctx context.Context, samples int, counted bool
 		s.notef("A deletion also applies to what is not counted: stale markers and a detached archive.")
 	}
 	if !counted {
-		s.notef("The count is incomplete, as when the archive cannot be read. Uncounted samples are deleted too.")
+		s.notef("The count is incomplete, as when a day is damaged or the archive cannot be read. " +
+			"Uncounted samples are deleted too, however many they are.")
 	}
 	return s.confirm(ctx, "Delete them? This cannot be undone.")
 }

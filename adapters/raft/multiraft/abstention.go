@@ -2,6 +2,7 @@ package multiraft
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -48,6 +49,9 @@ func (r *Replica) filterWhileAbstaining(m *raftpb.Message, out *Effects) bool {
 	if !isElection || !a.mayHaveLed || len(r.confState.GetVoters()) <= 2 || !r.mayAnyVoterExceed(candidate) {
 		return false
 	}
+	if m.GetReject() && a.now >= abstainTicks { // A voter that never campaigns may only be in a later term.
+		return false
+	}
 	if !a.isReported {
 		a.isReported = true
 		out.Abstains = true
@@ -85,7 +89,8 @@ func (r *Replica) observeElection(m *raftpb.Message) (candidate LogPoint, isElec
 // mayAnyVoterExceed reports whether a voter that may be running has a log that is unknown, or ends after candidate.
 func (r *Replica) mayAnyVoterExceed(candidate LogPoint) bool {
 	a := &r.abstention
-	voters := slices.Concat(r.confState.GetVoters(), r.confState.GetVotersOutgoing())
+	candidates := slices.Collect(maps.Keys(a.logEnds)) // A reverted disk may not know that they are voters.
+	voters := slices.Concat(r.confState.GetVoters(), r.confState.GetVotersOutgoing(), candidates)
 	return slices.ContainsFunc(voters, func(id uint64) bool {
 		if id == r.id || a.now-a.responded[id] >= abstainTicks {
 			return false

@@ -10,7 +10,7 @@ import (
 
 var errTimeUnknown = fault.New(fault.Unavailable, "time_unknown",
 	"samples without a timestamp need the cluster time, which this node has not received since its start; "+
-		"it needs a majority of the nodes").WithRetryAfter(time.Second)
+		"send timestamps, or start or remove nodes until a majority is running").WithRetryAfter(time.Second)
 
 // TimeGate holds back work that must not use the clock with which a machine has booted.
 type TimeGate struct {
