@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,8 +38,8 @@ type traffic struct {
 	acknowledged sync.Map
 }
 
-func (c *traffic) request(isWrite bool) error {
-	ctx, cancel := context.WithTimeout(c.t.Context(), 6*time.Second)
+func (c *traffic) request(ctx context.Context, isWrite bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 6*time.Second)
 	defer cancel()
 	path, body, value := "/aggregate?metric=orders", "", c.values.Add(1)
 	if isWrite {
@@ -49,7 +50,7 @@ func (c *traffic) request(isWrite bool) error {
 		err = &node.StatusError{Response: r, Request: path}
 	}
 	if err == nil && isWrite {
-		c.acknowledged.Store(fmt.Sprint(value), true)
+		c.acknowledged.Store(strconv.FormatInt(value, 10), true)
 	}
 	return err
 }
@@ -71,7 +72,7 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 		for fleet.Pause(ctx, 50*time.Millisecond) == nil {
 			requests.Go(func() {
 				at := time.Since(began)
-				if err := c.request(sent.Add(1)%2 == 0); err != nil {
+				if err := c.request(context.WithoutCancel(ctx), sent.Add(1)%2 == 0); err != nil {
 					failed.Add(1)
 					if at >= grace {
 						c.t.Errorf("%s: the request at %v failed: %v", name, at, err)
@@ -106,7 +107,7 @@ func TestBalancer(t *testing.T) {
 		}
 	}()
 	c := &traffic{production: p, balancer: p.url(4)}
-	p.eventually(func(context.Context) error { return c.request(true) })
+	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
 
 	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
 	c.during("kill", 5*time.Second, p.service(2).Kill)

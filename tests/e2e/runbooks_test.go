@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -241,7 +242,7 @@ func (p *production) writeNoise(days int) {
 }
 
 func (p *production) wantNoise(days int) {
-	p.await("raftmetrics export noise | wc -l", fmt.Sprint(days*noisePerDay))
+	p.await("raftmetrics export noise | wc -l", strconv.Itoa(days*noisePerDay))
 }
 
 func (p *production) resizeDisks(freeBytes int64) {

@@ -115,6 +115,7 @@ func (w *workstation) ServeHTTP(response http.ResponseWriter, r *http.Request) {
 	defer w.mu.Unlock()
 	host := r.URL.Path[1:]
 	var err error
+	//nolint:contextcheck // a service outlives the request that starts it
 	switch command := strings.TrimSuffix(r.FormValue("command"), " raftmetrics"); command {
 	case "mask --runtime", "unmask --runtime":
 	case "install":
