@@ -30,7 +30,8 @@ func BenchmarkSendingExemplars(b *testing.B) {
 			status, err := destinationsOf(b.Context(), c)
 			c.Close()
 			if costs[s].received == 0 || len(status) != 1 || status[0].LastError+status[0].LastLoss != "" {
-				b.Fatalf("%s: %d samples arrived: %+v (%v)\n%s", s.name, costs[s].received, status, err, s.process.Log())
+				b.Fatalf("%s: %d samples arrived: %+v (%v)\n%s",
+					s.name, costs[s].received, status, err, s.process.Log())
 			}
 			micros = append(micros, float64(costs[s].cpu.Microseconds())/float64(costs[s].received))
 			b.ReportMetric(micros[i], "CPU-µs/sample-"+s.name)
