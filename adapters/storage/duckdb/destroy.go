@@ -14,7 +14,7 @@ import (
 
 // retire cancels the statements of a replica that was closed or replaced, and releases its memory.
 func (s *Store) retire(r *replica, w head.Writer) {
-	w.Retire()
+	w.Close()
 	r.accounted.Lock()
 	r.accounted.over = true
 	s.setUsage(r, memtable.Usage{})

@@ -59,8 +59,8 @@ func (w Writer) Supersede(generation uint64) error {
 	return err
 }
 
-// Retire cancels the statements on a file that was closed or replaced, and waits for them. No others will start.
-func (w Writer) Retire() {
+// Close retires the file: it cancels the running statements, and waits for them. No others will start.
+func (w Writer) Close() {
 	w.end(failure.ErrReplaced)
 	w.statements.Lock()
 	defer w.statements.Unlock()
