@@ -116,7 +116,7 @@ func TestBalancer(t *testing.T) {
 	p.check(p.service(3).Signal(syscall.SIGCONT))
 	p.checkService()
 
-	p.run("raftmetrics sql \"SELECT value::BIGINT FROM samples WHERE metric = 'load'\" -o csv > values")
+	p.run("raftmetrics sql 'SELECT value::BIGINT FROM \"load\"' -o csv > values")
 	stored := map[any]bool{}
 	for _, value := range strings.Split(p.read("values"), "\n")[1:] {
 		if stored[value] {

@@ -45,6 +45,7 @@ var runbooks = map[string]runbook{
 	"Renew certificates":        {follow: renewCertificates},
 	"Rotate the cluster secret": {follow: rotateSecret},
 	"Rotate the admin token":    {follow: rotateToken},
+	"Client certificates":       {follow: requireCertificates},
 	"Set a retention":           {follow: setRetention},
 	"Set up the archive":        {follow: setUpArchive},
 	"Migrate from Prometheus":   {follow: migrate},
@@ -87,6 +88,16 @@ func renewCertificates(p *production) {
 	p.await("for host in $hosts; do "+lastsAMonth+" | grep 'will expire'; done", "")
 	p.follow("access", "Renewing certificates")
 	p.await("for host in $hosts; do "+lastsAMonth+"; done", "")
+}
+
+// requireCertificates undoes the step afterwards, since the clients of checkService have only tokens.
+func requireCertificates(p *production) {
+	p.follow(productionGuide, "Optional: require client certificates")
+	p.run("raftmetrics status 2>&1 | grep 'rejected the connection'")
+	p.run(`for host in $hosts; do
+		set_options $host TLS_CLIENT_CA_FILE=
+		ssh root@$host systemctl restart raftmetrics
+	done`)
 }
 
 // rotateSecret ends with a new node, which only the new secret admits.
