@@ -93,6 +93,7 @@ func (w *world) mayBeLive(kind oracle.Kind, start time.Time) bool {
 
 // eachSealedDay reads the size of each metric and day from a sealed file.
 func (w *world) eachSealedDay(ctx context.Context, path string, use func(oracle.Kind, time.Time, int64)) error {
+	//nolint:contextcheck // starting DuckDB waits for nothing
 	instance, err := engine.Open(engine.Options{
 		Directory: filepath.Dir(
 			path,

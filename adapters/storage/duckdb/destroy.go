@@ -22,6 +22,9 @@ func (s *Store) retire(r *replica, w head.Writer) {
 	s.wake()
 }
 
+// detachFile detaches the head of a replica that is not in use, even if the request for that is canceled meanwhile.
+func (s *Store) detachFile(r *replica) error { return r.head.Detach(s.closing) }
+
 // Destroy implements outbound.ShardKeeper.
 func (s *Store) Destroy(ctx context.Context, id shard.ID) error {
 	if err := s.remove(ctx, id, folder.Dir.Destroy); err != nil {
@@ -66,7 +69,7 @@ func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir
 	s.snapshots.ReleaseAll(id)
 	if r != nil {
 		s.retire(r, w)
-		if err := w.Detach(s.closing); err != nil {
+		if err := s.detachFile(r); err != nil {
 			return fmt.Errorf("detach: %w", err)
 		}
 	}

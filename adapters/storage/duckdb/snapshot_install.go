@@ -106,7 +106,7 @@ func (s *Store) install(
 		return none, err
 	}
 	if err := w.Supersede(received.Generation); err != nil {
-		return none, errors.Join(err, r.head.Detach(s.closing))
+		return none, errors.Join(err, s.detachFile(r))
 	}
 	s.mu.Lock()
 	s.mu.shards[old.id] = r
@@ -114,7 +114,7 @@ func (s *Store) install(
 
 	s.retire(old, w)
 	s.snapshots.ReleaseAll(old.id)
-	_ = w.Detach(s.closing) // A failure does not affect the new content.
+	_ = s.detachFile(old) // A failure does not affect the new content.
 	f.FinishInstall(received.Generation)
 	if f.HasLeftovers() || f.HasManifestCopy() {
 		r.sealed.markUntidy()

@@ -133,6 +133,7 @@ func (w *workload) disturb(random *rand.Rand) {
 
 // TestThreeYears takes the planner through mixed retentions, deletions, late samples, churn and full disks.
 func TestThreeYears(t *testing.T) {
+	t.Parallel()
 	for seed := *seedFlag; seed < *seedFlag+*seedsFlag; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

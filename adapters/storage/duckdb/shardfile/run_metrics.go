@@ -38,7 +38,7 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 				continue
 			}
 			if r := of[runKey{gen: gen, since: since[row]}]; r != nil {
-				r.listMetric(metrics[row])
+				listMetric(r, metrics[row])
 			}
 		}
 		return nil
@@ -50,8 +50,8 @@ func LoadMetrics(ctx context.Context, c *engine.Conn, database string, runs, kno
 	return nil
 }
 
-// listMetric adds a metric to those of the run, unless they are too many already.
-func (r *Run) listMetric(id int64) {
+// listMetric adds a metric to those of a run, unless they are too many already.
+func listMetric(r *Run, id int64) {
 	if i, has := slices.BinarySearch(r.Metrics, id); !has && len(r.Metrics) <= runMetricsMax {
 		r.Metrics = slices.Insert(r.Metrics, i, id)
 	}
@@ -130,7 +130,7 @@ func (m SealedMetrics) Add(r Run, id catalog.MetricID) {
 	if m[r.key()] == nil {
 		m[r.key()] = &Run{}
 	}
-	m[r.key()].listMetric(int64(id))
+	listMetric(m[r.key()], int64(id))
 }
 
 // Apply returns a copy of runs with the collected metrics.
