@@ -289,14 +289,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of the job {{ $labels.job }} is down"
           runbook: docs/reference/alerts.md#raftmetricstargetsdown
-      # For a Prometheus server, which does not have the series "up" of the cluster's targets.
-      - alert: RaftMetricsScrapesFail
-        expr: raftmetrics_targets{health="down"} > 0 unless on () up == 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} cannot scrape {{ $value }} of its targets; raftmetrics targets says which"
-          runbook: docs/reference/alerts.md#raftmetricsscrapesfail
       - alert: RaftMetricsMonitoringUnassigned
         expr: max by (job) (raftmetrics_monitoring_unassigned_tasks) > 0
         for: 1m
@@ -380,3 +372,13 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }} changes its leader repeatedly"
           runbook: docs/reference/alerts.md#raftmetricselections
+
+      # Only for a Prometheus server, which does not have the series "up" of the cluster's targets. `raftmetrics monitor`
+      # omits the rest of this file.
+      - alert: RaftMetricsScrapesFail
+        expr: raftmetrics_targets{health="down"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot scrape {{ $value }} of its targets; raftmetrics targets says which"
+          runbook: docs/reference/alerts.md#raftmetricsscrapesfail

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/promqltest"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
@@ -210,10 +211,11 @@ func TestHostDisksAsDfCountsThem(t *testing.T) {
 // TestOneAlertForEachOutage evaluates the cluster's alerts with and without those for hosts.
 func TestOneAlertForEachOutage(t *testing.T) {
 	t.Parallel()
-	own, err := os.ReadFile("../../deploy/alerts.yml")
+	all, err := os.ReadFile("../../deploy/alerts.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
+	own := commands.OwnAlerts(all)
 	const dies, ends = "1x1 0x20", "1x1 stale"
 	h := hostHistory{step: time.Minute, to: 20 * time.Minute, files: []string{hostalerts.Rules, string(own)}}
 	h.target("node", "dead:9100", dies, ends)
@@ -233,4 +235,11 @@ func TestOneAlertForEachOutage(t *testing.T) {
 	h.expect(t, "4 +RaftMetricsDown: dead is unreachable", node3,
 		target+"alive:9100 of the job node is down", target+"alive:9187 of the job db is down",
 		target+"dead:9100 of the job node is down", target+"dead:9187 of the job db is down")
+
+	// In a Prometheus server, a dead target of its own does not hide those of the cluster.
+	h = hostHistory{step: time.Minute, to: 20 * time.Minute, files: []string{string(all)}}
+	h.target("db", "other:9187", dies, "")
+	h.add("raftmetrics_targets", `health="down",instance="node-1"`, "0x1 6x20")
+	h.expect(t, "7 +RaftMetricsScrapesFail: node-1 cannot scrape 6 of its targets; raftmetrics targets says which",
+		target+"other:9187 of the job db is down")
 }

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"bytes"
 	"context"
 	"net/http"
 	"slices"
@@ -16,6 +17,12 @@ import (
 // exists.
 const OwnRules = rule.MonitorName
 
+// OwnAlerts returns the part of deploy/alerts.yml that the cluster evaluates itself.
+func OwnAlerts(file []byte) []byte {
+	own, _, _ := bytes.Cut(file, []byte("\n      # Only for a Prometheus server"))
+	return own
+}
+
 func (c *factory) monitor() *cobra.Command {
 	var off, replace bool
 	cmd := &cobra.Command{
@@ -30,7 +37,7 @@ func (c *factory) monitor() *cobra.Command {
 		if off {
 			return stopMonitoring(ctx, s)
 		}
-		return startMonitoring(ctx, s, c.alerts, replace)
+		return startMonitoring(ctx, s, OwnAlerts(c.alerts), replace)
 	})
 }
 
