@@ -145,8 +145,12 @@ func (d *Dir) publish(name string, v any) error {
 
 // replace writes a file atomically and durably.
 func (d *Dir) replace(name string, content []byte) error {
-	path := filepath.Join(d.path, name)
-	f, err := lockedfs.OpenFile(path+newSuffix, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	root, err := lockedfs.OpenRoot(d.path)
+	if err != nil {
+		return fmt.Errorf("create %s: %w", name, err)
+	}
+	defer func() { _ = root.Close() }()
+	f, err := root.OpenFile(name+newSuffix, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("create %s: %w", name, err)
 	}
@@ -154,10 +158,14 @@ func (d *Dir) replace(name string, content []byte) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	if err := lockedfs.Rename(path+newSuffix, path); err != nil {
+	if err := root.Rename(name+newSuffix, name); err != nil {
 		return fmt.Errorf("publish %s: %w", name, err)
 	}
-	if err := syncDir(d.path); err != nil {
+	directory, err := root.Open(".")
+	if err == nil {
+		err = errors.Join(directory.Sync(), directory.Close())
+	}
+	if err != nil {
 		return fmt.Errorf("sync data directory: %w", err)
 	}
 	return nil

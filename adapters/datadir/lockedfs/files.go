@@ -1,6 +1,8 @@
 package lockedfs
 
 import (
+	"cmp"
+	"errors"
 	"io/fs"
 	"os"
 	"syscall"
@@ -12,6 +14,19 @@ func OpenFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
 		return nil, err
 	}
 	return os.OpenFile(path, flag, mode)
+}
+
+// OpenRoot is os.OpenRoot before Check. Changes through the root stay in the locked directory, whenever its path is
+// replaced.
+func OpenRoot(directory string) (*os.Root, error) {
+	root, err := os.OpenRoot(directory)
+	if err != nil {
+		return nil, cmp.Or(Check(directory), err)
+	}
+	if err := Check(directory); err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	return root, nil
 }
 
 // CreateTemp is os.CreateTemp after Check.

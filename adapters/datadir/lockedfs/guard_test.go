@@ -87,6 +87,21 @@ func TestOnlyTheLockedDirectoryIsChanged(t *testing.T) {
 	}
 }
 
+func TestRootStaysInTheLockedDirectory(t *testing.T) {
+	directory, _ := guarded(t)
+	root, err := OpenRoot(directory)
+	must(t, err)
+	must(t, os.Rename(directory, directory+".covered"))
+	fill(t, directory)
+	must(t, errors.Join(root.WriteFile("data", nil, 0o600), root.Close()))
+	if content, err := os.ReadFile(filepath.Join(directory, "data")); string(content) != "history" {
+		t.Errorf("the other directory has %q, %v; want it unchanged", content, err)
+	}
+	if _, err := OpenRoot(directory); !errors.Is(err, ErrReplaced) {
+		t.Errorf("got %v, want ErrReplaced", err)
+	}
+}
+
 func TestMovedDirectoryStaysRejected(t *testing.T) {
 	directory, g := guarded(t)
 	must(t, os.Rename(directory, directory+"2"))
