@@ -19,7 +19,7 @@ func (s *Store) NeedsCompaction(id shard.ID) bool {
 	if err != nil {
 		return false
 	}
-	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.hasWork(r, plan.Background))
+	return r.table.WantsIndex() || r.warming.isDue() || (!r.isPinned() && s.pollWork(r, plan.Background))
 }
 
 // Compact implements outbound.ShardKeeper. It also builds the series indexes that queries found stale, and warms the
@@ -52,7 +52,7 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if err := cmp.Or(s.takeStep(running, r, mode), errTidy); err != nil {
 		return false, fmt.Errorf("compact shard %d: %w", id, err)
 	}
-	return s.hasWork(r, mode), nil
+	return s.pollWork(r, mode), nil
 }
 
 // takeStep executes the next step. Those that write plan it again as the head's Writer. The caller holds r.maintaining.

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// hasWork reports whether there is a step of maintenance to do. It also keeps plan.Disk.WasFull up to date.
-func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
+// pollWork updates plan.Disk.WasFull, and reports whether there is a step of maintenance to do.
+func (s *Store) pollWork(r *replica, mode plan.Mode) bool {
 	awaitsFlush := r.removedSinceCut.Load() || r.hasPendingCut()
 	mayUseReserve := s.steps.Load() > 0 // A running rewrite does not make the disk full: it gives that space back.
 	state := s.stateOf(r)
@@ -25,23 +25,29 @@ func (s *Store) hasWork(r *replica, mode plan.Mode) bool {
 	return hasStep
 }
 
-// stateOf returns what the planner needs to know of r. It does not block.
+// stateOf returns what the planner needs to know of r.
 func (s *Store) stateOf(r *replica) plan.State {
+	state := s.stateOfFiles(r)
+	state.Disk = plan.Disk{
+		FreeBytes: s.heads.FreeBytes(), ReserveBytes: s.options.DiskFreeBytesMin, WasFull: r.wasDiskFull.Load(),
+	}
+	return state
+}
+
+// stateOfFiles is stateOf without the state of the disk, which takes a system call. It does not block.
+func (s *Store) stateOfFiles(r *replica) plan.State {
 	extent, cutoffs := r.head.Extent(), r.cutoffs.Load()
 	state := plan.State{
 		Options: plan.Options{
 			Format: s.heads.Format(), MaySeal: s.options.Features.Enabled(cluster.SealedFiles),
 			SealBytes: s.options.SealBytes, RewriteFreeBytesMin: s.options.rewriteFrom,
 		},
-		Now:     s.options.now(),
-		Runs:    extent.Runs(),
-		Durable: int64(r.table.Durable()),
-		Cutoffs: *cutoffs,
-		Head:    r.head.State(),
-		Sealed:  r.sealed.states(extent, cutoffs),
-		Disk: plan.Disk{
-			FreeBytes: s.heads.FreeBytes(), ReserveBytes: s.options.DiskFreeBytesMin, WasFull: r.wasDiskFull.Load(),
-		},
+		Now:                s.options.now(),
+		Runs:               extent.Runs(),
+		Durable:            int64(r.table.Durable()),
+		Cutoffs:            *cutoffs,
+		Head:               r.head.State(),
+		Sealed:             r.sealed.states(extent, cutoffs),
 		SinceRewriteFailed: time.Since(time.Unix(0, r.sealed.rewriteFailedAt.Load())),
 	}
 	if expired := r.expired.Load(); expired != nil {

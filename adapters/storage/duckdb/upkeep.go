@@ -15,7 +15,7 @@ import (
 // Upkeep returns, without blocking, the sealed files of all shards and the work that waits.
 func (s *Store) Upkeep() (u cluster.Upkeep) {
 	for _, r := range s.open() {
-		state := s.stateOf(r)
+		state := s.stateOfFiles(r)
 		u.SealedFiles += len(state.Sealed)
 		for _, f := range state.Sealed {
 			u.SealedBytes += f.File.Bytes
@@ -29,8 +29,8 @@ func (s *Store) Upkeep() (u cluster.Upkeep) {
 	return u
 }
 
-// CheckErased reports, without blocking, whether no sealed file holds deleted samples. If some do and maintenance can
-// rewrite none of them, it returns the reason.
+// CheckErased reports whether no sealed file holds deleted samples. If some do and maintenance can rewrite none of
+// them, it returns the reason.
 func (s *Store) CheckErased() (isErased bool, obstacle error) {
 	for _, r := range s.open() {
 		state := s.stateOf(r)
