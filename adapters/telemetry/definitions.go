@@ -279,7 +279,7 @@ var definitions = map[Metric]definition{
 		nil,
 	},
 	LinksDown:            {gauge, "Nodes that are up but unreachable from this node.", nil, nil},
-	MonitoringUnassigned: {gauge, "Configured targets, rule groups and heartbeats that no node can serve.", nil, nil},
+	MonitoringUnassigned: {gauge, "Targets, rule groups and dead man's switches that no node can serve.", nil, nil},
 	MonitoringDiffers:    {gauge, "1 if nodes differ in PROMETHEUS_CONFIG or an ALERT_ option, otherwise 0.", nil, nil},
 
 	WebhookBacklog:    {gauge, "Notifications that this node still has to deliver to the webhook.", nil, nil},
@@ -318,7 +318,7 @@ var definitions = map[Metric]definition{
 
 	UnderReplicatedShards: {gauge, "Shards of the cluster with fewer live replicas than desired.", nil, nil},
 	Nodes: {
-		gauge, "Nodes of the cluster, by state: alive, silent or draining.", []string{"state"}, nil,
+		gauge, "Nodes of the cluster, by state: alive, silent (unreachable) or draining.", []string{"state"}, nil,
 	},
 	ClockOffset: {
 		gauge, "Seconds by which the node's clock is ahead of the cluster time, the median of all clocks.",

@@ -41,7 +41,7 @@ func countTasks(tasks [ownership.Kinds]int) string {
 	}
 	add(tasks[ownership.Target], "target")
 	add(tasks[ownership.RecordingGroup]+tasks[ownership.AlertingGroup], "rule group")
-	add(tasks[ownership.Heartbeat], "heartbeat URL")
+	add(tasks[ownership.Heartbeat], "dead man's switch URL")
 	add(tasks[ownership.Router], "alert router")
 	add(tasks[ownership.Destination], "remote_write destination")
 	return strings.Join(parts, " and ")
@@ -114,7 +114,8 @@ func TrialMode(v *ownership.View) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return "trial mode on " + nodeList(nodes) + ": notifications and heartbeats are logged and not sent; " +
+	return "trial mode on " + nodeList(nodes) +
+		": notifications and calls of the dead man's switch are logged and not sent; " +
 		"restart without " + OptionTrial + " to send them"
 }
 

@@ -67,7 +67,7 @@ func (c Config) MemtableTarget() int64 {
 // WarnOfSizes logs a warning for options that are far too high to be useful.
 func (c Config) WarnOfSizes(logger zerolog.Logger) {
 	if c.Shards > shardsAdvised {
-		logger.Warn().Msgf("SHARDS is %d: each shard is a database file, and more than %d take minutes to open",
+		logger.Warn().Msgf("SHARDS is %d: each shard has its own files, and more than %d take minutes to open",
 			c.Shards, shardsAdvised)
 	}
 	if c.DuckDBThreads > duckDBThreadsMax {

@@ -46,7 +46,7 @@ func TestTrialModeIsShown(t *testing.T) {
 	u := open(t, serve(t, "ALERT_TRIAL=true").URL)
 	u.await("document.querySelector('#health').textContent === 'trial mode'")
 	u.visit("#/alerts")
-	u.see("notifications and heartbeats are logged and not sent")
+	u.see("notifications and calls of the dead man's switch are logged and not sent")
 }
 
 func TestTokenPrompt(t *testing.T) {

@@ -89,6 +89,7 @@ func TestTestAlert(t *testing.T) {
 		request: `{"receivers":[{"receiver":"the webhook","accepted":true,"error":null}]}`,
 	}}
 	f.expect("alerts test -o csv", 0, "receiver,answer\nthe webhook,took the alert", request)
+	f.expect("alerts test -o table", 0, "RECEIVER     ANSWER\nthe webhook  delivered", request)
 	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it responded with 404"}]}`
 	f.expect("alerts test -o csv", 1, "a real alert would not reach every receiver", request)
 }

@@ -103,9 +103,9 @@ func TestStatus(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
 	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
-NODE  ROLE     STATE   VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
-a     control  alive   v1       a:1           2      1    0    1.5 GiB  -3ms
-b     worker   silent           b:1           1      0    7          -  -`
+NODE  ROLE     STATE        VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
+a     control  alive        v1       a:1           2      1    0    1.5 GiB  -3ms
+b     worker   unreachable           b:1           1      0    7          -  -`
 	if _, out, _ := f.run("status", "-o", "table"); strings.TrimSpace(out) != want {
 		t.Errorf("got\n%s\nwant\n%s", out, want)
 	}

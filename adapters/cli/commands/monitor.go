@@ -70,6 +70,7 @@ func startMonitoring(ctx context.Context, s *session, alerts []byte, replace boo
 	for _, g := range f.Groups {
 		rules += g.Rules
 	}
-	return s.outf("the cluster scrapes its nodes, and follows %s; `raftmetrics alerts test` shows who gets the alerts",
+	return s.outf(
+		"the cluster scrapes its nodes, and evaluates %s; `raftmetrics alerts test` shows who gets the alerts",
 		plural(rules, "rule"))
 }

@@ -241,7 +241,11 @@ func nodeTable(c clusterResponse) *show.Table {
 		if n.Clock != nil {
 			clock = time.Duration(*n.Clock) * time.Millisecond
 		}
-		t.Add(n.ID, n.Role, n.State, n.Version, n.Address, replicas[n.ID], leads[n.ID], lag[n.ID], free, clock)
+		state := show.Term{Text: n.State, CSV: n.State}
+		if n.State == "silent" {
+			state.Text = "unreachable"
+		}
+		t.Add(n.ID, n.Role, state, n.Version, n.Address, replicas[n.ID], leads[n.ID], lag[n.ID], free, clock)
 	}
 	return t
 }

@@ -47,11 +47,11 @@ func runTestAlert(ctx context.Context, s *session) error {
 func receiverTable(response receiversResponse) *show.Table {
 	t := &show.Table{Columns: []string{"receiver", "answer"}}
 	for _, r := range response.Receivers {
-		said := "took the alert"
 		if r.Error != nil {
-			said = *r.Error
+			t.Add(r.Receiver, *r.Error)
+		} else {
+			t.Add(r.Receiver, show.Term{Text: "delivered", CSV: "took the alert"})
 		}
-		t.Add(r.Receiver, said)
 	}
 	return t
 }

@@ -41,6 +41,9 @@ func Number(v float64) string {
 // Numeral is a number that is already formatted.
 type Numeral string
 
+// Term is a cell that is worded differently for people and in CSV, where programs rely on the released value.
+type Term struct{ Text, CSV string }
+
 // exactNumber formats a value with the 15 digits that a float64 preserves of any decimal, so 0.1 + 0.2 is 0.3. Values
 // too large to keep their cents that way get all digits.
 func exactNumber(v float64) string {
@@ -62,6 +65,8 @@ func textCell(cell any) string {
 	switch c := cell.(type) {
 	case nil:
 		return "-"
+	case Term:
+		return textCell(c.Text)
 	case float64:
 		return exactNumber(c)
 	case time.Time:
@@ -90,6 +95,8 @@ func (t *Table) csvCell(cell any) string {
 	switch c := cell.(type) {
 	case nil:
 		return ""
+	case Term:
+		return csvText(c.CSV)
 	case float64:
 		return strconv.FormatFloat(c, 'f', -1, 64)
 	case Bytes:

@@ -12,8 +12,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// Table is a result in rows. A cell is a string, a number, a Numeral, Bytes, a time.Time or time.Duration, or nil for
-// an unknown value.
+// Table is a result in rows. A cell is a string, a number, a Numeral, a Term, Bytes, a time.Time or time.Duration, or
+// nil for an unknown value.
 type Table struct {
 	Columns []string
 	Rows    [][]any
