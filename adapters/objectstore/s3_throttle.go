@@ -7,10 +7,11 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/retryafter"
 )
 
 const (
@@ -55,7 +56,7 @@ func (t throttleTransport) RoundTrip(request *http.Request) (*http.Response, err
 			end = now.Add(t.timeout)
 		}
 		jittered := pause/2 + rand.N(pause/2) //nolint:gosec // It only spreads the attempts.
-		wait := max(min(jittered, end.Sub(now)), retryAfter(response.Header))
+		wait := max(min(jittered, end.Sub(now)), retryafter.Parse(response.Header))
 		deadline, hasDeadline := ctx.Deadline()
 		if !now.Before(end) || wait > end.Sub(now) || (hasDeadline && wait >= deadline.Sub(now)) {
 			return response, nil
@@ -66,22 +67,6 @@ func (t throttleTransport) RoundTrip(request *http.Request) (*http.Response, err
 			return response, nil
 		}
 	}
-}
-
-// retryAfter returns the pause that a response asks for. A date is compared with the service's own clock.
-func retryAfter(header http.Header) time.Duration {
-	value := header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	until, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	if now, err := http.ParseTime(header.Get("Date")); err == nil {
-		return until.Sub(now)
-	}
-	return time.Until(until)
 }
 
 // readError reads and closes the body of an error response.

@@ -258,25 +258,6 @@ func labelsOf(b *labels.ScratchBuilder, s metric.Series) labels.Labels {
 	return b.Labels()
 }
 
-// SeriesOf returns the series with these labels. Labels with empty values are ignored.
-func SeriesOf(ls labels.Labels) (metric.Series, error) {
-	var tags []metric.Tag
-	ls.Range(func(l labels.Label) {
-		if l.Name != model.MetricNameLabel && l.Value != "" {
-			tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value})
-		}
-	})
-	name, err := metric.New(ls.Get(model.MetricNameLabel))
-	if err != nil {
-		return metric.Series{}, err
-	}
-	set, err := metric.NewTags(tags)
-	if err != nil {
-		return metric.Series{}, err
-	}
-	return metric.NewSeries(name, set)
-}
-
 // seriesSet implements storage.SeriesSet.
 type seriesSet struct {
 	querier  *querier

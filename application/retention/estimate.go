@@ -10,11 +10,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// estimateTrimmed returns the days that the size limit of a policy would expire if the fullest node had load shards,
-// and notes them in b. It takes this node's replicas as typical, and marks b as partial if there are none, or if they
-// cannot be flushed and measured.
+// estimateTrimmed estimates which days the size limit of a policy would expire, and records them in backlog. It assumes
+// that this node's replicas are typical, and marks backlog as partial if there are none, or if they cannot be flushed
+// and measured.
 func (a *Admin) estimateTrimmed(
-	ctx context.Context, policy metric.RetentionPolicy, load int, now metric.Timestamp, b *inbound.RetentionBacklog,
+	ctx context.Context, policy metric.RetentionPolicy, shardsOnFullestNode int, now metric.Timestamp,
+	backlog *inbound.RetentionBacklog,
 ) metric.Trimmed {
 	state := a.config.View.State()
 	if policy.Size == 0 || a.config.Files == nil || state.Archive().Enabled() {
@@ -24,27 +25,27 @@ func (a *Admin) estimateTrimmed(
 	defer cancel()
 	flushed := a.config.Flusher.Flush(ctx) == nil
 	own := state.ShardsOn(a.config.Self)
-	b.Estimated = true
-	b.Partial = len(own) == 0 || !flushed
-	budget := policy.Size / bytesize.Size(load) * bytesize.Size(len(own))
+	backlog.Estimated = true
+	backlog.Partial = len(own) == 0 || !flushed
+	budget := policy.Size / bytesize.Size(shardsOnFullestNode) * bytesize.Size(len(own))
 	if len(own) > 0 && a.config.Files.Usage().Total() <= budget {
 		return metric.Trimmed{}
 	}
 	data, err := measureShards(ctx, a.config.Files, own, policy, now)
 	switch {
 	case err != nil:
-		b.Partial = true
+		backlog.Partial = true
 		data = archive.Breakdown{History: a.config.Files.Usage()}
 	case len(own) == 0:
 		data = presumedData(state, now)
-		budget = policy.Size * bytesize.Size(state.LoadMax()) / bytesize.Size(load)
+		budget = policy.Size * bytesize.Size(state.LoadMax()) / bytesize.Size(shardsOnFullestNode)
 	}
 	end := trimEnd(now)
-	b.OverSize = daysCovering(data.History, data.Excess(budget, archive.DayMin, end), archive.DayMin, end)
-	if b.OverSize == nil {
+	backlog.OverSize = daysCovering(data.History, data.Excess(budget, archive.DayMin, end), archive.DayMin, end)
+	if backlog.OverSize == nil {
 		return metric.Trimmed{}
 	}
-	return metric.Trimmed{Before: (b.OverSize.Last + 1).Start(), SparesForever: true}
+	return metric.Trimmed{Before: (backlog.OverSize.Last + 1).Start(), SparesForever: true}
 }
 
 // presumedData returns what a node without replicas knows of the fullest node: once the limit has expired a day, the

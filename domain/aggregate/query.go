@@ -184,12 +184,3 @@ func (q Query) Earlier() Query {
 
 // NeedsSeries reports whether partials record series keys, so that a fold needs the whole series and not only its tags.
 func (q Query) NeedsSeries() bool { return q.detail&(DetailEnds|DetailEdges) != 0 }
-
-// GroupTags returns the values of the GroupBy keys in tags, "" for a key that is not set.
-func (q Query) GroupTags(tags metric.Tags) []string {
-	values := make([]string, len(q.groupBy))
-	for i, key := range q.groupBy {
-		values[i], _ = tags.Get(key)
-	}
-	return values
-}

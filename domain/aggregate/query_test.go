@@ -69,12 +69,8 @@ func TestNewQuery(t *testing.T) {
 	by := []string{"zone", "host"}
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: by, Window: mustWindow(t, "1h")})
 	by[0] = "changed"
-	tags, err := metric.NewTags([]metric.Tag{{Key: "host", Value: "a"}, {Key: "other", Value: "b"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !slices.Equal(q.GroupBy(), []string{"zone", "host"}) || !slices.Equal(q.GroupTags(tags), []string{"", "a"}) {
-		t.Errorf("GroupBy=%v tags=%v", q.GroupBy(), q.GroupTags(tags))
+	if !slices.Equal(q.GroupBy(), []string{"zone", "host"}) {
+		t.Errorf("GroupBy=%v", q.GroupBy())
 	}
 	if q.Metric() != cpu(t) || !q.Matchers().IsZero() || q.Window().Width() != 3600_000_000 {
 		t.Errorf("query=%+v", q)

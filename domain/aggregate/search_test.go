@@ -195,7 +195,7 @@ func naiveRate(cell []naiveSample) float64 {
 func cellsOf(q aggregate.Query, all []trace) map[string]map[int64][]naiveSample {
 	cells := map[string]map[int64][]naiveSample{}
 	for _, one := range all {
-		group := strings.Join(q.GroupTags(one.series.Tags()), ",")
+		group := groupOf(q, one.series)
 		var prev *float64
 		for i, v := range one.values {
 			if !q.Where().Passes(v) {
@@ -395,4 +395,13 @@ func naiveGroups(query aggregate.Request, all []trace) (names []string) {
 		names = names[:min(query.Limit, len(names))]
 	}
 	return names
+}
+
+// groupOf joins the values that a series has for the query's GroupBy keys. A missing tag counts as empty.
+func groupOf(q aggregate.Query, series metric.Series) string {
+	values := make([]string, len(q.GroupBy()))
+	for i, key := range q.GroupBy() {
+		values[i], _ = series.Tags().Get(key)
+	}
+	return strings.Join(values, ",")
 }

@@ -91,8 +91,7 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 			if metric.Timestamp(s.at) < q.Range().From() {
 				continue
 			}
-			key := cellKey{group: strings.Join(q.GroupTags(s.series.Tags()),
-				"\x00"), start: q.Window().Start(metric.Timestamp(s.at))}
+			key := cellKey{group: groupOf(q, s.series), start: q.Window().Start(metric.Timestamp(s.at))}
 			c := cells[key]
 			if c == nil {
 				c = &naiveCell{}

@@ -69,7 +69,7 @@ func evaluate(q aggregate.Query, samples []sample) (known bool, cells map[cellKe
 		if !q.Matchers().Match(s.series.Tags()) || !q.Range().Contains(at) || !metric.IsFinite(s.value) {
 			continue
 		}
-		key := cellKey{group: strings.Join(q.GroupTags(s.series.Tags()), "\x00"), start: q.Window().Start(at)}
+		key := cellKey{group: groupOf(q, s.series), start: q.Window().Start(at)}
 		e := cells[key]
 		if e == nil {
 			e = &exact{min: math.Inf(1), max: math.Inf(-1), sum: newBig(0), magnitude: newBig(0), integers: true}
@@ -149,4 +149,13 @@ func latestOf(samples []sample, name metric.Metric, matchers metric.Matchers) (b
 		}
 	}
 	return best, ok
+}
+
+// groupOf joins the values that a series has for the query's GroupBy keys. A missing tag counts as empty.
+func groupOf(q aggregate.Query, series metric.Series) string {
+	values := make([]string, len(q.GroupBy()))
+	for i, key := range q.GroupBy() {
+		values[i], _ = series.Tags().Get(key)
+	}
+	return strings.Join(values, "\x00")
 }

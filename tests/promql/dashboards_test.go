@@ -116,7 +116,7 @@ func compareValues(t *testing.T, variable []string, ours *adapter.Engine, promet
 	want = nil
 	found := querier.Select(t.Context(), false, nil, matchers...)
 	for found.Next() {
-		series, err := adapter.SeriesOf(found.At().Labels())
+		series, err := seriesOf(found.At().Labels())
 		if err != nil {
 			t.Fatal(err)
 		}

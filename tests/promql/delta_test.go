@@ -54,7 +54,7 @@ func storeDeltas(t *testing.T, s *store, deltas ...delta) {
 	a, _ := s.AppenderV2(t.Context()).(*appender)
 	for _, d := range deltas {
 		ls := labels.FromStrings("__name__", d.name, metric.TemporalityTag, metric.TemporalityDelta, "of", d.of)
-		series, err := adapter.SeriesOf(ls)
+		series, err := seriesOf(ls)
 		if d.name == "h" {
 			_, err = a.Append(0, ls, deltaEpoch+d.start, deltaEpoch+d.at, 0, nil,
 				histogramOf(d.value, int32(d.at/minute%3)), storage.AppendV2Options{})

@@ -38,7 +38,7 @@ func TestTotalsBeginWithSums(t *testing.T) {
 	// The tags of each series are among those of the next one, which ends earlier.
 	for i, tags := range [][]string{{}, {"of", "a"}, {"of", "a", "pod", "p"}} {
 		tags = append(tags, "__name__", "n_total", metric.TemporalityTag, metric.TemporalityDelta)
-		series, err := adapter.SeriesOf(labels.FromStrings(tags...))
+		series, err := seriesOf(labels.FromStrings(tags...))
 		if err != nil {
 			t.Fatal(err)
 		}

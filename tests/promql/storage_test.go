@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
@@ -172,7 +173,7 @@ func (a *appender) Append(
 	_ storage.SeriesRef, ls labels.Labels, start, at int64, v float64, h *histogram.Histogram,
 	fh *histogram.FloatHistogram, _ storage.AppendV2Options,
 ) (storage.SeriesRef, error) {
-	series, err := adapter.SeriesOf(ls)
+	series, err := seriesOf(ls)
 	if err != nil {
 		return 0, err
 	}
@@ -255,3 +256,22 @@ func (s *store) flush(ctx context.Context, id shard.ID) error {
 
 // Rollback implements storage.AppenderV2.
 func (a *appender) Rollback() error { return nil }
+
+// seriesOf returns the series with these labels. Labels with empty values are ignored.
+func seriesOf(ls labels.Labels) (metric.Series, error) {
+	var tags []metric.Tag
+	ls.Range(func(l labels.Label) {
+		if l.Name != model.MetricNameLabel && l.Value != "" {
+			tags = append(tags, metric.Tag{Key: l.Name, Value: l.Value})
+		}
+	})
+	name, err := metric.New(ls.Get(model.MetricNameLabel))
+	if err != nil {
+		return metric.Series{}, err
+	}
+	set, err := metric.NewTags(tags)
+	if err != nil {
+		return metric.Series{}, err
+	}
+	return metric.NewSeries(name, set)
+}

@@ -18,8 +18,8 @@ type spellingKey struct {
 }
 
 var (
-	// anyWhole stands for all whole bounds. Its spelling is their suffix: ".0" or none.
-	anyWhole = unique.Make("whole")
+	// anyInteger matches every integer bucket bound, such as le=1. Its spelling is their suffix: ".0" or none.
+	anyInteger = unique.Make("integer")
 	// ambiguous is the spelling of a scope whose series disagree.
 	ambiguous = unique.Make("ambiguous")
 )
@@ -44,11 +44,11 @@ func (s Spellings) Add(series labels.Labels) {
 			continue
 		}
 		stored := normalized(value)
-		short, isWhole := strings.CutSuffix(stored, ".0")
+		short, isInteger := strings.CutSuffix(stored, ".0")
 		for level, scope := range scopes(series) {
 			s.put(spellingKey{level, scope, unique.Make(stored)}, value)
-			if isWhole && (value == short || value == stored) {
-				s.put(spellingKey{level, scope, anyWhole}, value[len(short):])
+			if isInteger && (value == short || value == stored) {
+				s.put(spellingKey{level, scope, anyInteger}, value[len(short):])
 			}
 		}
 	}
@@ -77,18 +77,18 @@ func (s Spellings) Restore(set map[string]string) bool {
 }
 
 func (s Spellings) find(series labels.Labels, stored string) (_ string, known bool) {
-	short, isWhole := strings.CutSuffix(stored, ".0")
+	short, isInteger := strings.CutSuffix(stored, ".0")
 	for level, scope := range scopes(series) {
 		spelling, found := s[spellingKey{level, scope, unique.Make(stored)}]
-		suffix, hasSuffix := s[spellingKey{level, scope, anyWhole}]
+		suffix, hasSuffix := s[spellingKey{level, scope, anyInteger}]
 		switch {
-		case spelling == ambiguous, isWhole && suffix == ambiguous:
+		case spelling == ambiguous, isInteger && suffix == ambiguous:
 			return stored, false
 		case found:
 			return spelling.Value(), true
-		case isWhole && hasSuffix:
+		case isInteger && hasSuffix:
 			return short + suffix.Value(), true
 		}
 	}
-	return stored, !isWhole // Libraries agree on 0.5 and +Inf.
+	return stored, !isInteger // Libraries agree on 0.5 and +Inf.
 }

@@ -268,11 +268,12 @@ func stringOf(v *common.AnyValue) string {
 	return strings.TrimSuffix(text.String(), "\n")
 }
 
-// jsonValueOf converts a value for encoding/json. It keeps only left bytes of all strings, which escaping may multiply.
-func jsonValueOf(v *common.AnyValue, left *int) any {
+// jsonValueOf converts a value for encoding/json. It truncates strings once budgetBytes is spent, because escaping can
+// multiply their size.
+func jsonValueOf(v *common.AnyValue, budgetBytes *int) any {
 	clip := func(text string) string {
-		text = text[:min(len(text), *left)]
-		*left -= len(text)
+		text = text[:min(len(text), *budgetBytes)]
+		*budgetBytes -= len(text)
 		return text
 	}
 	switch value := v.GetValue().(type) {
@@ -289,13 +290,13 @@ func jsonValueOf(v *common.AnyValue, left *int) any {
 	case *common.AnyValue_ArrayValue:
 		list := []any{}
 		for _, item := range value.ArrayValue.GetValues() {
-			list = append(list, jsonValueOf(item, left))
+			list = append(list, jsonValueOf(item, budgetBytes))
 		}
 		return list
 	case *common.AnyValue_KvlistValue:
 		fields := map[string]any{}
 		for _, item := range value.KvlistValue.GetValues() {
-			fields[clip(item.GetKey())] = jsonValueOf(item.GetValue(), left)
+			fields[clip(item.GetKey())] = jsonValueOf(item.GetValue(), budgetBytes)
 		}
 		return fields
 	}

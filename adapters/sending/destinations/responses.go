@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"strconv"
-	"time"
 
 	"github.com/prometheus/prometheus/storage/remote"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/retryafter"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -72,7 +71,7 @@ func responseOf(status int, err error) response {
 // failureOf returns the result of a failed attempt, without its counts.
 func (d *destination) failureOf(x exchange, err error) outbound.SendResult {
 	r := responseOf(x.status, err)
-	result := outbound.SendResult{Err: d.redact(err, x.request), RetryAfter: retryAfter(x.header)}
+	result := outbound.SendResult{Err: d.redact(err, x.request), RetryAfter: retryafter.Parse(x.header)}
 	if r.advice != "" {
 		result.Err = fmt.Errorf("%w; %s", result.Err, r.advice)
 	}
@@ -90,20 +89,4 @@ func (d *destination) failureOf(x exchange, err error) outbound.SendResult {
 		result.IsBlocked = true
 	}
 	return result
-}
-
-// retryAfter returns the pause that a response asks for, or 0. A date counts from the receiver's own clock.
-func retryAfter(header http.Header) time.Duration {
-	text := header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	if now, err := http.ParseTime(header.Get("Date")); err == nil {
-		return until.Sub(now)
-	}
-	return time.Until(until)
 }

@@ -23,7 +23,7 @@ type repair struct {
 }
 
 // Silent reports whether the meta group's leader, at its last reply, had not received a report of the node for a while.
-// Without a leader it reports whether the node does not respond this one.
+// Without a leader it reports whether this node cannot reach it.
 func (h *Heartbeat) Silent(id cluster.NodeID) bool {
 	if !h.HasLeader() && id != h.Self.Node {
 		if reachable, _, known := h.Locator.Contact(id); known {

@@ -180,7 +180,7 @@ func (l *Locator) Contact(id cluster.NodeID) (reachable bool, age time.Duration,
 	return p.contact.reachable, l.Clock.Monotonic() - p.contact.since, true
 }
 
-// Failure returns why another node did not respond this one's last probe, nil if it did.
+// Failure returns why this node's last probe could not reach another node, or nil if it could.
 func (l *Locator) Failure(id cluster.NodeID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

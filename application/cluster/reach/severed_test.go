@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
-// TestSeveredIsWhatOthersReach has node b not respond a, while c says which node it follows.
+// TestSeveredIsWhatOthersReach makes node b unreachable from a, while c says which node it follows.
 func TestSeveredIsWhatOthersReach(t *testing.T) {
 	b := states.ID(t, "b")
 	for name, c := range map[string]struct {

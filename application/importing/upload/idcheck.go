@@ -5,13 +5,14 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // idCheck applies the rules for IDs to the rows and stored events of one ID after another.
 type idCheck struct {
 	identity inbound.ImportIdentity
-	files    map[uint32]span
+	files    map[uint32]metric.Interval
 	reply    *inbound.UploadReply
 
 	twoValues   inbound.Matches
@@ -119,7 +120,7 @@ func (c *idCheck) addNeighbors(a, b eventSlot) {
 	case a.Source == b.Source:
 	case isNear(a.row, b.row):
 		note(&c.inOtherFile, a.row, b.row)
-	case c.files[a.Source].has(b.At):
+	case c.files[a.Source].Contains(int64(b.At)):
 		note(&c.reply.Elsewhere, a.row, b.row)
 	}
 }

@@ -55,16 +55,16 @@ type events struct {
 	*sorter
 
 	ids     idFilter
-	files   map[uint32]span // by Source
-	metrics map[metric.Metric]span
+	files   map[uint32]metric.Interval // by Source
+	metrics map[metric.Metric]metric.Interval
 }
 
 func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
 	all := &events{
 		sorter:  newSorter(u.shared, u.limits, byID),
 		ids:     newIDFilter(p.events),
-		files:   map[uint32]span{},
-		metrics: map[metric.Metric]span{},
+		files:   map[uint32]metric.Interval{},
+		metrics: map[metric.Metric]metric.Interval{},
 	}
 	err := p.each(func(r row) error {
 		if r.ID.IsZero() {
@@ -79,7 +79,7 @@ func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
 		if err != nil || u.identity.IsNew {
 			break
 		}
-		times = span{max(times.from-second, metric.TimestampMin), min(times.to+second, metric.TimestampMax)}
+		times = metric.Between(times.First()-second, times.Last()+second).Intersect(metric.AllTime)
 		var errSpool error
 		err = eachStored(ctx, u.target, name, times, func(stored row) {
 			p.meetsPlainSamples = p.meetsPlainSamples || stored.ID.IsZero()

@@ -37,29 +37,21 @@ func changedTags(r, other row) (keys []string) {
 	return keys
 }
 
-// span is the range of times of some rows, both ends included.
-type span struct{ from, to metric.Timestamp }
-
-// extend adds a time to the span with this key.
-func extend[K comparable](spans map[K]span, key K, at metric.Timestamp) {
-	s, known := spans[key]
+// extend adds a time to the interval with this key.
+func extend[K comparable](intervals map[K]metric.Interval, key K, at metric.Timestamp) {
+	times, known := intervals[key]
 	if !known {
-		s = span{at, at}
+		times = metric.NoTime
 	}
-	spans[key] = s.with(at)
+	intervals[key] = times.Hull(metric.Instant(int64(at)))
 }
 
-// noSpan has no time.
-var noSpan = span{metric.TimestampMax, metric.TimestampMin}
-
-func (s span) with(at metric.Timestamp) span { return span{min(s.from, at), max(s.to, at)} }
-
-func (s span) has(at metric.Timestamp) bool { return s.from <= at && at <= s.to }
-
 // eachStored visits the stored samples of a metric as rows.
-func eachStored(ctx context.Context, t outbound.ImportTarget, name metric.Metric, s span, visit func(row)) error {
+func eachStored(
+	ctx context.Context, t outbound.ImportTarget, name metric.Metric, times metric.Interval, visit func(row),
+) error {
 	var rows []merge.Row
-	return t.Scan(ctx, name, s.from, s.to, func(run rawdata.Run) {
+	return t.Scan(ctx, name, times.First(), times.Last(), func(run rawdata.Run) {
 		rows = merge.AppendRows(rows[:0], 0, rawdata.ColumnOf(run.Times, run.Values))
 		for _, r := range rows {
 			visit(row{Identity: r.Identity, Series: run.Series, At: r.At, Value: r.Value, Source: inbound.StoredSource})

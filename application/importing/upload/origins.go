@@ -25,7 +25,7 @@ func (u *upload) omitsEvents(ctx context.Context, all *events, c *idCheck) (omit
 	named := u.identity.NamedTags
 	omit := func(event row) {
 		isOrigin := func(key string) bool { return c.origins[originOf(event, key, named)] }
-		omits = omits || (all.metrics[event.Series.Name()].has(event.At) &&
+		omits = omits || (all.metrics[event.Series.Name()].Contains(int64(event.At)) &&
 			(c.origins[origin{scope: event.Series.Key()}] || slices.ContainsFunc(c.movable.Tags, isOrigin)))
 	}
 	for name, times := range all.metrics {

@@ -111,9 +111,9 @@ func (o ownSamples) claim(r row) bool {
 // compare first sets aside the rows that are stored as they are. Only if rows and stored samples remain does it read
 // again, to pair those.
 func (g *tagGuard) compare(ctx context.Context, name metric.Metric, rows []row) error {
-	times := noSpan
+	times := metric.NoTime
 	for _, r := range rows {
-		times = times.with(r.At)
+		times = times.Hull(metric.Instant(int64(r.At)))
 	}
 	own, hasOthers := newOwnSamples(rows), false
 	if err := eachStored(ctx, g.target, name, times, func(stored row) {

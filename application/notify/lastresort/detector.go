@@ -17,9 +17,10 @@ const (
 	outageAfter = time.Minute
 	// startMax is how long a start may take to reach every shard: machines boot minutes apart, and replay their logs.
 	startMax = 5 * time.Minute
-	// probeInterval is the pause between two probes. A success counts for probeValid towards the peers.
+	// probeInterval is the pause between two probes.
 	probeInterval = 5 * time.Second
-	probeValid    = 20 * time.Second
+	// probeValid is how long after a successful probe the peers are told that this node can store.
+	probeValid = 20 * time.Second
 	// stallConfirmed is how long stalled groups are watched. After a pause of the process all look stalled at first.
 	stallConfirmed = 15 * time.Second
 )
