@@ -40,6 +40,11 @@ var typedDocuments = []string{
 	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/events.md",
 	"docs/explanation/writes.md", "docs/migration.md", "docs/operations.md", "docs/tutorials/first-chart.md",
 	"docs/tutorials/monitor-a-host.md", "docs/tutorials/three-nodes.md",
+	"docs/operations/archive.md", "docs/operations/archive-recovery.md", "docs/operations/backup.md",
+	"docs/operations/cluster.md", "docs/operations/damage.md", "docs/operations/deploy.md",
+	"docs/operations/membership.md", "docs/operations/monitoring.md", "docs/operations/node.md",
+	"docs/operations/replication.md", "docs/operations/retention.md", "docs/operations/sizing.md",
+	"docs/operations/status.md", "docs/operations/upgrade.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
