@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -21,28 +22,27 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the generated parts of docs/reference")
 
-// checkEntries checks that a page has exactly one entry with a remedy for each key of generated. An entry begins with
-// its generated text, and its written part with the first paragraph in bold.
-func checkEntries(t *testing.T, name string, generated map[string]string) {
+// checkEntries checks that a page has exactly one entry for each key of generated, and updates its generated text. The
+// first group of pattern is an entry's key, and the second is the written part, which follows the generated one.
+func checkEntries(t *testing.T, name string, pattern *regexp.Regexp, generated map[string]string) {
 	t.Helper()
 	page := docpage.Open(t, root+"docs/reference/"+name)
-	parts := strings.Split(page.Text, "\n### ")
-	for i, entry := range parts[1:] {
-		key, _, _ := strings.Cut(entry, "\n")
-		if generated[key] == "" {
+	page.Text = pattern.ReplaceAllStringFunc(page.Text, func(entry string) string {
+		match := pattern.FindStringSubmatch(entry)
+		key, written := match[1], match[2]
+		text := generated[key]
+		if text == "" {
 			t.Fatalf("%s: %s does not exist, or has two entries", name, key)
 		}
-		if !strings.Contains(entry, "\n**Remedy.** ") {
-			t.Fatalf("%s: %s has no remedy", name, key)
+		if written == "" {
+			t.Fatalf("%s: %s has no remedy, or not the form of the other entries", name, key)
 		}
-		_, written, _ := strings.Cut(entry, "\n**")
-		parts[i+1] = key + "\n\n" + generated[key] + "\n\n**" + written
 		delete(generated, key)
-	}
+		return text + written
+	})
 	for key := range generated {
 		t.Errorf("docs/reference/%s lacks an entry for %s", name, key)
 	}
-	page.Text = strings.Join(parts, "\n### ")
 	page.Check(*rewrite)
 }
 
@@ -53,11 +53,12 @@ func TestHealthReference(t *testing.T) {
 		for n := range ast.Preorder(file) {
 			code, severity := problemOf(n)
 			if text := s.text(file, code); text != "" {
-				severities[text] = "Severity: " + severity + "."
+				severities[text] = "### " + text + "\n\n**" + severity + ".** "
 			}
 		}
 	}
-	checkEntries(t, "health.md", severities)
+	entry := regexp.MustCompile(`(?m)^### (.+)(?:\n\n\*\*\w+\.\*\* ((?:[^#\n].*\n+)+?\*\*Remedy\.\*\* ))?`)
+	checkEntries(t, "health.md", entry, severities)
 }
 
 // problemOf recognizes a health.Check, an inbound.Problem and a call of Reporter.Raise.
@@ -65,16 +66,16 @@ func problemOf(n ast.Node) (code ast.Expr, severity string) {
 	switch n := n.(type) {
 	case *ast.CallExpr:
 		if strings.HasSuffix(nameOf(n.Fun), ".Raise") && len(n.Args) == 2 {
-			return n.Args[0], "warning"
+			return n.Args[0], "Warning"
 		}
 	case *ast.CompositeLit:
 		switch fields := fieldsOf(n); {
 		case nameOf(fields["Rejects"]) == "true":
-			return fields["Code"], "critical"
+			return fields["Code"], "Critical"
 		case nameOf(fields["Informational"]) == "true":
-			return fields["Code"], "informational"
+			return fields["Code"], "Informational"
 		case fields["Find"] != nil, fields["Since"] != nil:
-			return fields["Code"], "warning"
+			return fields["Code"], "Warning"
 		}
 	}
 	return nil, ""
@@ -88,7 +89,7 @@ func TestAlertReference(t *testing.T) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {
-				Alert, Expr, For    string
+				Alert, For          string
 				Labels, Annotations map[string]string
 			}
 		}
@@ -104,15 +105,13 @@ func TestAlertReference(t *testing.T) {
 			if got := r.Annotations["runbook"]; got != want {
 				t.Errorf("%s has the runbook %q, want %q", r.Alert, got, want)
 			}
-			when := "as soon as this holds"
-			if r.For != "" {
-				when = "when this has held for " + r.For
-			}
-			entries[r.Alert] = fmt.Sprintf("> %s\n\nSeverity: %s. Fires %s:\n\n```promql\n%s\n```",
-				variable.ReplaceAllString(r.Annotations["summary"], "`<$1>`"), r.Labels["severity"], when, r.Expr)
+			summary := variable.ReplaceAllString(r.Annotations["summary"], "`<$1>`")
+			entries[r.Alert] = fmt.Sprintf("| <a id=%q></a>%s | %s | %s | %s |",
+				strings.ToLower(r.Alert), r.Alert, r.Labels["severity"], cmp.Or(r.For, "0m"), summary)
 		}
 	}
-	checkEntries(t, "alerts.md", entries)
+	row := regexp.MustCompile(`(?m)^\| (?:<a .*</a>)?(RaftMetrics\w+)(?:.*\|( [^|\s][^|\n]* \|)$)?`)
+	checkEntries(t, "alerts.md", row, entries)
 }
 
 func TestErrorReference(t *testing.T) {
@@ -128,18 +127,16 @@ func TestErrorReference(t *testing.T) {
 		delete(statuses, code)
 		return "| `" + code + "` | " + list + " |"
 	})
-	others := map[string][]string{}
-	for _, code := range slices.Sorted(maps.Keys(statuses)) {
-		for status := range statuses[code] {
-			others[status] = append(others[status], code)
-		}
-	}
-	var tail strings.Builder
-	for _, status := range slices.Sorted(maps.Keys(others)) {
-		fmt.Fprintf(&tail, "- **%s:** `%s`\n", status, strings.Join(others[status], "`, `"))
-	}
-	page.SetTail(tail.String())
 	page.Check(*rewrite)
+
+	// A new code changes this file, so that its author decides whether it needs a row.
+	unlisted := docpage.Open(t, "testdata/unlisted-errors.txt")
+	var lines strings.Builder
+	for _, code := range slices.Sorted(maps.Keys(statuses)) {
+		fmt.Fprintln(&lines, code, strings.Join(slices.Sorted(maps.Keys(statuses[code])), " "))
+	}
+	unlisted.Text = lines.String()
+	unlisted.Check(*rewrite)
 }
 
 // errorStatuses returns the set of HTTP statuses of each error code that the server creates.
