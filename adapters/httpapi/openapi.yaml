@@ -573,7 +573,23 @@ paths:
       operationId: promAnalyzeQuery
       tags: [Prometheus]
       summary: Describe a PromQL expression for a chart or a rule
-      description: An addition to Prometheus' API. The fields of `data` are described in docs/api/rules.md.
+      description: |
+        An addition to Prometheus' API. `data` has these fields:
+
+        - `type`: the type of the result: `vector`, `scalar`, `matrix` or `string`.
+        - `operator`: the outermost operator, if it is a binary one.
+        - `filters`: whether it is a condition, such as a comparison, `unless` or `absent`. A comparison inside
+          arithmetic, as in `a / (b > 0)`, does not count.
+        - `comparison`: its parts, if the outermost operator filters series by a number. `5 < a` is reported as `a > 5`.
+        - `range`: its shortest range in seconds, if it has one. A rule with a longer interval misses samples.
+        - `changeRanges`: the ranges in seconds that need two samples: those of `rate`, `delta`, `changes` and the like.
+        - `totalRanges`: the ranges in seconds that its values grow with: those of `sum_over_time`, `count_over_time`,
+          `increase` and `delta`, except in a quotient.
+        - `usesStartOrEnd`: whether it has `@ start()` or `@ end()`.
+        - `sorts`: whether it orders series, as `sort` and `topk` do.
+        - `unit`: the values have the unit of the `metrics`, or with `timestamp` are times. `perSecond` marks a rate of
+          that, and `difference` a subtraction. Absent for counts, products, and quotients other than a sum by its
+          count.
       security: *agents
       parameters: [*expression]
       responses: *promResponses
