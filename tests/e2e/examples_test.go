@@ -25,6 +25,7 @@ func TestExamples(t *testing.T) {
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
 	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
+	t.Run("CSV", func(t *testing.T) { typeExamples(t, "docs/tutorials/csv-to-dashboard.md", 5) })
 	t.Run("MonitorHost", typeMonitorHost)
 	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
@@ -39,7 +40,7 @@ func TestExamples(t *testing.T) {
 var typedDocuments = []string{
 	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/events.md",
 	"docs/explanation/writes.md", "docs/migration.md", "docs/operations.md", "docs/tutorials/first-chart.md",
-	"docs/tutorials/monitor-a-host.md", "docs/tutorials/three-nodes.md",
+	"docs/tutorials/monitor-a-host.md", "docs/tutorials/three-nodes.md", "docs/tutorials/csv-to-dashboard.md",
 	"docs/operations/archive.md", "docs/operations/archive-recovery.md", "docs/operations/backup.md",
 	"docs/operations/cluster.md", "docs/operations/damage.md", "docs/operations/deploy.md",
 	"docs/operations/membership.md", "docs/operations/monitoring.md", "docs/operations/node.md",

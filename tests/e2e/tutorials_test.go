@@ -30,7 +30,7 @@ func typeMonitorHost(t *testing.T) {
 	page = substitute(t, page, exporter+" --", exporter+" --collector.disable-defaults --collector.uname --")
 	cleanUp, steps := cutSection(t, page, "7. Clean up")
 	r.follow(steps)
-	for _, want := range []string{"TestAlert", "[FIRING:1] HostDown"} {
+	for _, want := range []string{"TestAlert", "[FIRING:1] HostDown", r.ports.Replace("localhost:9101 is down")} {
 		awaitText(t, want, func() string { return strings.Join(in.await(t, 1), "") })
 	}
 	r.follow(cleanUp)
