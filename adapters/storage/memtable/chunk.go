@@ -14,6 +14,9 @@ const (
 	// trickleMax is the maximum number of samples per series in an append that encodes chunks. Larger appends come from
 	// bulk loads, which are flushed soon.
 	trickleMax = 4
+	// encodedBytesMax bounds the chunks of a column, since every read looks at each of them. It suffices for about an
+	// hour of one sample a second. A busier series continues in blocks.
+	encodedBytesMax = 8 << 10
 )
 
 // codec holds the buffers for encoding and decoding chunks.
@@ -45,7 +48,8 @@ func AppendSamples(s *chunk.Samples, points []Point) {
 // shouldEncode reports whether the tail should be encoded before the expected number of samples is appended. Marks are
 // never encoded, so readers need not look for them in chunks.
 func (c *column) shouldEncode(expected int) bool {
-	return len(c.tail)+expected > encodePoints && len(c.tail) > encodePoints/2 && c.full == nil && !c.marked
+	return len(c.tail)+expected > encodePoints && len(c.tail) > encodePoints/2 && c.full == nil && !c.marked &&
+		(c.encoded == nil || len(*c.encoded) < encodedBytesMax)
 }
 
 // encodeTail appends the tail to the encoded samples, and returns the number of bytes allocated.
@@ -57,7 +61,13 @@ func (c *column) encodeTail() (grown int64) {
 		encoded = *c.encoded
 	}
 	grown = int64(encodePoints-cap(c.tail))*pointBytes - int64(cap(encoded))
-	SetSamples(&p.samples, c.tail)
+	sorted := c.tail
+	if !c.ordered {
+		p.points = append(p.points[:0], c.tail...) // Views share the tail.
+		sorted = p.points
+		sortPoints(sorted)
+	}
+	SetSamples(&p.samples, sorted)
 	for _, data := range p.encoder.Chunks(p.samples.Times, p.samples.Values) {
 		encoded = chunk.AppendTo(encoded, data)
 	}
@@ -65,15 +75,15 @@ func (c *column) encodeTail() (grown int64) {
 	return grown + int64(cap(encoded))
 }
 
-// decode yields the encoded samples chunk by chunk, and returns false if yield does. For an ordered column it skips
-// chunks without samples in [from, to].
+// decode yields the encoded samples chunk by chunk, and returns false if yield does. It skips chunks without samples in
+// [from, to].
 func (c *column) decode(from, to int64, yield func([]Point) bool) bool {
 	p, _ := codecs.Get().(*codec)
 	defer codecs.Put(p)
 	for rest := *c.encoded; len(rest) > 0; {
 		var data []byte
 		data, rest = chunk.Cut(rest)
-		if h, _ := chunk.HeadOf(data); c.ordered && (h.Last < from || h.First > to) {
+		if h, _ := chunk.HeadOf(data); h.Last < from || h.First > to {
 			continue
 		}
 		if err := p.samples.Decode(data); err != nil {

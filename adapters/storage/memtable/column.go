@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Point is the time and value of a sample.
@@ -33,19 +34,39 @@ const (
 	columnBytes      = int64(unsafe.Sizeof(column{})) + 4 // including its slot
 )
 
-// column holds one series' samples of one generation in log order: encoded chunks, full blocks, then a growing block. A
-// copy of the struct, taken under the table's lock, is an immutable snapshot, since appends only write beyond the
-// lengths in the copy.
+// column holds one series' samples of one generation: encoded chunks, full blocks, then a growing block. They are in
+// log order, except that each chunk is sorted by time, which keeps the order of equal timestamps. A copy of the struct,
+// taken under the table's lock, is an immutable snapshot, since appends only write beyond the lengths in the copy.
 type column struct {
 	tail    []Point
-	full    *[][]Point // never changed in place; nil in short columns, which are most
-	encoded *[]byte    // a list of chunks; nil if nothing is encoded
-	newest  Point      // the sample with the latest time; of several, the last in the log
+	full    *[]block // never changed in place; nil in short columns, which are most
+	encoded *[]byte  // a list of chunks; nil if nothing is encoded
+	newest  Point    // the sample with the latest time; of several, the last in the log
 	oldest  int64
 	series  catalog.SeriesID
 	ordered bool // timestamps never decrease
 	marked  bool // there are marks, see mark
 	single  bool // no other sample without an event ID has the time of newest, here or before
+}
+
+// block is a full block of samples and marks.
+type block struct {
+	points []Point
+	times  metric.Interval // covers its samples
+}
+
+// tailAsBlock returns the full tail as a block.
+func (c *column) tailAsBlock() block {
+	if c.ordered && !c.marked {
+		return block{points: c.tail, times: metric.Interval{From: c.tail[0].At, To: c.tail[len(c.tail)-1].At}}
+	}
+	b := block{points: c.tail, times: metric.NoTime}
+	for _, p := range c.tail {
+		if p.At != markAt {
+			b.times = b.times.Hull(metric.Instant(p.At))
+		}
+	}
+	return b
 }
 
 // markAt is a time that no sample has. A point with it is a mark: its value is the Effect of the next sample. So series
@@ -127,7 +148,7 @@ func isAscending(times []int64) bool {
 func (c *column) grow(expected int) int64 {
 	before := cap(c.tail)
 	if before >= blockPoints {
-		full := append(c.blocks(), c.tail)
+		full := append(c.blocks(), c.tailAsBlock())
 		c.full = &full
 		c.tail = make([]Point, 0, blockPoints)
 		return blockPoints * pointBytes
@@ -146,14 +167,14 @@ func (c *column) grow(expected int) int64 {
 func (c *column) overlaps(from, to int64) bool { return c.oldest <= to && c.newest.At >= from }
 
 // blocks returns the full blocks.
-func (c *column) blocks() [][]Point {
+func (c *column) blocks() []block {
 	if c.full == nil {
 		return nil
 	}
 	return *c.full
 }
 
-// pieces returns all samples and marks in log order. A piece is valid until the next one.
+// pieces returns all samples and marks, equal timestamps in log order. A piece is valid until the next one.
 func (c *column) pieces() iter.Seq[[]Point] { return c.piecesIn(math.MinInt64, math.MaxInt64) }
 
 // piecesIn is like pieces, but may skip pieces without samples in [from, to].
@@ -162,8 +183,16 @@ func (c *column) piecesIn(from, to int64) iter.Seq[[]Point] {
 		if c.encoded != nil && !c.decode(from, to, yield) {
 			return
 		}
-		for _, block := range c.blocks() {
-			if !yield(block) {
+		for _, b := range c.blocks() {
+			piece := b.points
+			if b.times.To < from || b.times.From > to {
+				if !c.marked {
+					continue
+				}
+				// The last point is a mark for the next block, or a sample that uses up a mark of the previous one.
+				piece = piece[len(piece)-1:]
+			}
+			if !yield(piece) {
 				return
 			}
 		}
@@ -171,8 +200,8 @@ func (c *column) piecesIn(from, to int64) iter.Seq[[]Point] {
 	}
 }
 
-// each calls use with pieces that together have every sample in [from, to], in log order. Pieces of an unordered column
-// may also have samples outside the range. c must have no marks.
+// each calls use with pieces that together have every sample in [from, to]. Pieces of an unordered column may also have
+// samples outside the range. c must have no marks.
 func (c *column) each(from, to int64, use func([]Point) error) error {
 	for piece := range c.piecesIn(from, to) {
 		if c.ordered {

@@ -142,7 +142,7 @@ func (t *Table) newestInLocked(s catalog.SeriesID, in *Lookup) (best Point, ok b
 			return
 		}
 		dead := tombstonesFrom(own, g.last)
-		for piece := range c.pieces() {
+		for piece := range c.piecesIn(in.From, in.To) {
 			for _, p := range piece {
 				if p.At <= in.To && p.At >= in.From && (!ok || p.At >= best.At) && !isDeleted(dead, p.At) {
 					best, ok = p, true

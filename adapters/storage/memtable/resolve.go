@@ -126,7 +126,7 @@ func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 		return
 	}
 	e := Adds
-	for piece := range c.pieces() {
+	for piece := range c.piecesIn(from, to) {
 		for _, p := range piece {
 			if p.At == markAt {
 				e = Effect(p.Value)

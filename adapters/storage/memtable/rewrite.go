@@ -31,15 +31,15 @@ func (t *Table) rewriteLocked(c *column, newest *Point, times []int64, values []
 // dropBlocksAt removes the full blocks that have only samples of a timestamp which is about to be rewritten, and
 // returns the number of their samples. Otherwise each correction of one event would keep another copy of all its ties.
 func (c *column) dropBlocksAt(at int64) (dropped int) {
-	var kept [][]Point
+	var kept []block
 	followsMark := false // The mark at the end of a block belongs to the first sample of the next.
-	for _, block := range c.blocks() {
-		if !followsMark && hasOnly(block, at) {
-			dropped += len(block)
+	for _, b := range c.blocks() {
+		if !followsMark && hasOnly(b.points, at) {
+			dropped += len(b.points)
 			continue
 		}
-		kept = append(kept, block)
-		followsMark = block[len(block)-1].At == markAt
+		kept = append(kept, b)
+		followsMark = b.points[len(b.points)-1].At == markAt
 	}
 	if dropped > 0 {
 		c.full = &kept
