@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -15,7 +14,7 @@ type history struct{ *Store }
 
 // BegunBefore implements memtable.History.
 func (h history) BegunBefore(ctx context.Context, id shard.ID, series []memtable.SeriesRef, before int64,
-) (begun []catalog.SeriesID, err error) {
+) (begun memtable.Begun, err error) {
 	running, end, err := h.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -34,14 +33,10 @@ func (h history) BegunBefore(ctx context.Context, id shard.ID, series []memtable
 
 // BegunBefore implements memtable.EndedIndex.
 func (x endedIndex) BegunBefore(ctx context.Context, series []memtable.SeriesRef, before int64,
-) (begun []catalog.SeriesID, err error) {
+) (memtable.Begun, error) {
 	places := make([]shardfile.Place, len(series))
 	for i, s := range series {
 		places[i] = shardfile.PlaceOf(s.Metric, s.Series)
 	}
-	found, err := x.replica.source(shardfile.Always, math.MaxInt64).BegunBefore(ctx, places, before)
-	for _, place := range found {
-		begun = append(begun, shardfile.SeriesAt(place))
-	}
-	return begun, err
+	return x.replica.source(shardfile.Always, math.MaxInt64).BegunBefore(ctx, places, before)
 }

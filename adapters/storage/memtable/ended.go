@@ -3,6 +3,7 @@ package memtable
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -218,7 +219,7 @@ func (t *Table) loadBegun(ctx context.Context, filter EndedFilter, matchers metr
 		if err != nil {
 			return err
 		}
-		begun = append(begun, some...)
+		begun = slices.AppendSeq(begun, maps.Keys(some))
 	}
 	if len(begun) == 0 {
 		return nil

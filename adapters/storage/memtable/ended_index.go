@@ -22,7 +22,7 @@ type EndedIndex interface {
 	Hashes(ctx context.Context, use func(hash uint32)) error
 	// BegunBefore is History.BegunBefore for the shard. The caller of PlanRemoval plans again if rows were removed from
 	// the file meanwhile.
-	BegunBefore(ctx context.Context, series []SeriesRef, before int64) ([]catalog.SeriesID, error)
+	BegunBefore(ctx context.Context, series []SeriesRef, before int64) (Begun, error)
 }
 
 // EndedFilter selects rows of an EndedIndex. All bounds are inclusive.

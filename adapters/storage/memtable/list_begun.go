@@ -13,8 +13,11 @@ import (
 type History interface {
 	// BegunBefore returns those of series, which are distinct, that have a stored sample before a time.
 	// It sees all that was flushed before the call, and may count samples that were deleted or have expired.
-	BegunBefore(ctx context.Context, id shard.ID, series []SeriesRef, before int64) ([]catalog.SeriesID, error)
+	BegunBefore(ctx context.Context, id shard.ID, series []SeriesRef, before int64) (Begun, error)
 }
+
+// Begun has the series with a stored sample before some time. Each has a time before that one by which it had begun.
+type Begun map[catalog.SeriesID]int64
 
 // SeriesRef identifies the samples of a series in a file.
 type SeriesRef struct {
@@ -40,8 +43,12 @@ func (r *lister) isListedLocked(id catalog.SeriesID) bool {
 	if begun(t.mu.active) || slices.ContainsFunc(t.mu.sealed, begun) {
 		return true
 	}
-	r.undecided = append(r.undecided, id)
-	return false
+	cutoff := t.mu.catalog.Cutoff(t.mu.catalog.Series().MetricOf(id))
+	isBegun, isKnown := t.beginnings.isBegunBefore(id, before, cutoff)
+	if !isKnown {
+		r.undecided = append(r.undecided, id)
+	}
+	return isBegun
 }
 
 // addUndecided adds the series recorded by isListedLocked that began before the end of the listing's range.
@@ -58,11 +65,11 @@ func (r *lister) addUndecided(ctx context.Context) error {
 			series = append(series, SeriesRef{Metric: list.MetricOf(id), Series: id})
 		}
 	}
-	begun, err := r.history.BegunBefore(ctx, r.shard, series, int64(r.listing.Before()))
+	begun, err := r.table.beginnings.lookUp(ctx, r.history, r.shard, series, int64(r.listing.Before()))
 	if err != nil {
 		return err
 	}
-	for _, id := range begun {
+	for id := range begun {
 		r.items.addOf(list, id, r.listing)
 	}
 	return nil

@@ -182,7 +182,7 @@ func (r *lister) addBegun(ctx context.Context, list catalog.List, rows []catalog
 		return err
 	}
 	var tags []metric.Tag
-	for _, id := range begun {
+	for id := range begun {
 		row := rows[byID[id]]
 		if _, tags, err = catalog.SplitKey(row.Key, tags[:0]); err != nil {
 			return errIndex(err)

@@ -87,9 +87,8 @@ func (t *Table) previewEvicted(
 		if err != nil {
 			return err
 		}
-		slices.Sort(begun)
 		for _, s := range batch {
-			if _, found := slices.BinarySearch(begun, s.Series); found {
+			if _, found := begun[s.Series]; found {
 				byMetric[s.Metric].Series = append(byMetric[s.Metric].Series, s.Series)
 			}
 		}

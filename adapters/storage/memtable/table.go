@@ -43,6 +43,7 @@ type Table struct {
 	evictionDue   atomic.Bool   // see evict
 	ended         EndedIndex    // nil: no series is evicted
 	keys          keyFilter     // of the evicted series
+	beginnings    beginnings    // of the series in the catalog
 	loaded        int           // only used by the appending goroutine: series loaded since the last eviction
 	tagged        struct {      // see tagIndexLocked
 		sync.Mutex
@@ -177,6 +178,7 @@ func (t *Table) Frozen() []*Generation {
 // Drop releases the generations up to upTo, which the adapter has made durable, deletions included. Later Views have
 // upTo as Durable and read those samples from the file. Earlier Views keep them in memory.
 func (t *Table) Drop(upTo uint64) {
+	t.beginnings.addFlushed(slices.DeleteFunc(t.Frozen(), func(g *Generation) bool { return g.last > upTo }))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	kept := make([]*Generation, 0, len(t.mu.sealed))

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 )
 
 // BegunBefore returns those of places that have a sample before a time.
@@ -16,15 +17,16 @@ import (
 // Most series have a sample shortly before that time, so the runs of its last day are read first, one by one, newest
 // first. The series that are left are mostly younger. They have higher numbers than those in earlier runs, so DuckDB
 // skips nearly all of these.
-func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (begun []Place, err error) {
+func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (_ memtable.Begun, err error) {
 	left := make(map[Place]struct{}, len(places))
 	for _, place := range places {
 		left[place] = struct{}{}
 	}
-	found := func(place Place) {
+	begun := memtable.Begun{}
+	found := func(place Place, by int64) {
 		if _, wanted := left[place]; wanted {
 			delete(left, place)
-			begun = append(begun, place)
+			begun[SeriesAt(place)] = min(by, before-1)
 		}
 	}
 	runs := slices.DeleteFunc(slices.Clone(s.Runs), func(r Run) bool { return r.From >= before })
@@ -48,7 +50,7 @@ func (s Source) BegunBefore(ctx context.Context, places []Place, before int64) (
 		}
 		err = part.Each(ctx, func(p *Chunk) error {
 			if p.From < before {
-				found(p.Of)
+				found(p.Of, p.From)
 			}
 			return nil
 		})
@@ -74,15 +76,16 @@ func boundsOf(places map[Place]struct{}) string {
 		SeriesAt(slices.MinFunc(all, bySeries)), SeriesAt(slices.MaxFunc(all, bySeries)))
 }
 
-// eachPlace calls use at least once for each series that has samples, without reading them.
-func (s Source) eachPlace(ctx context.Context, use func(Place)) error {
+// eachPlace calls use at least once for each series that has samples, with the time of its run's last sample. It reads
+// no samples.
+func (s Source) eachPlace(ctx context.Context, use func(_ Place, runEnd int64)) error {
 	for _, t := range s.tables() {
 		wanted := keyed(t.Runs)
 		err := s.stream(ctx, t, "SELECT DISTINCT "+placeSQL+", gen, since"+t.from, func(chunk engine.DataChunk) error {
 			gens, since := chunk.Int64s(1), chunk.Int64s(2)
 			for row, place := range chunk.Int64s(0) {
 				if r := wanted[runKey{gens[row], since[row], sumOf(t.File)}]; r != nil && !r.Hides(place) {
-					use(place)
+					use(place, r.To)
 				}
 			}
 			return nil
