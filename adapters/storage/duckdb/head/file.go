@@ -85,7 +85,7 @@ type File struct {
 
 	// What has failed.
 	invalid    atomic.Bool                 // no statement may use the file until it is reopened
-	unsynced   atomic.Bool                 // a write has failed: the disk may differ from the page cache; see attachRestored
+	unsynced   atomic.Bool                 // the disk may lack a failed write; see attachRestored
 	damage     atomic.Pointer[Damage]      // nil unless the file has bad blocks
 	corruption atomic.Pointer[fault.Error] // nil unless nothing can be read or written
 	reported   atomic.Bool                 // Options.OnCorrupt was called
@@ -93,7 +93,7 @@ type File struct {
 	// The locks, in their order. A session.Lease comes between guard and gate.
 	writing    sync.Mutex   // held by the Writer
 	guard      readGuard    // lets readers detect removed rows
-	gate       sync.RWMutex // locked to hold up new statements for a moment; see reattach
+	gate       sync.RWMutex // locked to hold up new statements for a moment; see dropDescriptors
 	statements sync.RWMutex // read-locked by statements, and locked to detach or replace the file
 
 	// These change only while both writing and statements are locked.

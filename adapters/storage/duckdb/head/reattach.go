@@ -44,22 +44,22 @@ func (w Writer) ReleaseDescriptors(ctx context.Context) {
 		return
 	}
 	w.attachment.triedAt = w.options.Now()
-	err := w.With(ctx, session.Flushes, w.reattach)
+	err := w.With(ctx, session.Flushes, w.dropDescriptors)
 	if err != nil {
 		// Nothing was written, so the caller has not failed. If this fails too, the next user of the file reports it.
 		w.CheckCorrupt(w.Reopen(ctx))
 	}
 }
 
-// passGate waits until no call of reattach is running.
+// passGate waits until no call of dropDescriptors is running.
 func (f *File) passGate() {
 	f.gate.RLock()
 	defer f.gate.RUnlock()
 }
 
-// reattach detaches the file and attaches it again, if the running statements finish within drainWait. New ones wait
-// meanwhile, since overlapping ones might never leave it idle. After an error the file is invalid.
-func (w Writer) reattach(ctx context.Context, l session.Lease) (err error) {
+// dropDescriptors detaches the file and attaches it again, if the running statements finish within drainWait. New ones
+// wait meanwhile, since overlapping ones might never leave it idle. After an error the file is invalid.
+func (w Writer) dropDescriptors(ctx context.Context, l session.Lease) (err error) {
 	w.gate.Lock()
 	defer w.gate.Unlock()
 	wait, cancel := context.WithTimeout(ctx, drainWait)
