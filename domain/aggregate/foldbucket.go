@@ -1,10 +1,6 @@
 package aggregate
 
-import (
-	"slices"
-
-	"github.com/raftmetrics/raftmetrics/domain/metric"
-)
+import "github.com/raftmetrics/raftmetrics/domain/metric"
 
 // AddWithin is AddAll for samples that all lie in the window of at. It needs no timestamps, so the query must have no
 // ordered detail.
@@ -67,32 +63,6 @@ func (f *Fold) AddBucket(at metric.Timestamp, p Partial) (enough bool, err error
 		f.cell.more.Spans[i].addBucket(&spans[i], p)
 	}
 	return true, nil
-}
-
-// AddOpened is AddWithin for the values of a bucket that AddBucket declined. The values are scanned only for the spans
-// that the partial p does not decide.
-func (f *Fold) AddOpened(at metric.Timestamp, p Partial, values []float64) error {
-	if all, _ := f.where.decide(p.min, p.max); !all || f.detail != DetailNarrow {
-		return f.AddWithin(at, values)
-	}
-	if err := f.group.b.count(int64(len(values))); err != nil {
-		return err
-	}
-	if err := f.enter(at); err != nil {
-		return err
-	}
-	f.cell.mergePlain(p)
-	x := f.cell.more
-	for i := range x.Spans {
-		if x.spans[i].decides(p.min, p.max) {
-			x.Spans[i].addBucket(&x.spans[i], p)
-			continue
-		}
-		for some := range slices.Chunk(values, runMax) {
-			x.Spans[i].addAll(&x.spans[i], some)
-		}
-	}
-	return nil
 }
 
 // decide reports whether all or none of the values from least to greatest pass.

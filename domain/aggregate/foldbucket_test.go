@@ -63,7 +63,7 @@ func TestBucketsEqualSamples(t *testing.T) {
 					p.AddAll(values)
 					done, err := fold.AddBucket(at, p)
 					if err == nil && !done {
-						err = fold.AddOpened(at, p, values)
+						err = fold.AddWithin(at, values)
 					} else if done {
 						enough++
 					}

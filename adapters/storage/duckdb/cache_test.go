@@ -30,7 +30,7 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 			p.dense = dense
 			for range 400 {
 				p.step(t)
-				if seed%3 == 2 { // so that decoded samples serve the queries
+				if seed%3 == 2 { // so that cached chunks serve the queries
 					p.stores[0].ForgetRecent()
 				}
 			}

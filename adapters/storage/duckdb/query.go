@@ -73,6 +73,7 @@ func (s *Store) withRetries(
 		return fmt.Errorf("read shards: %w", err)
 	}
 	defer end()
+	defer s.evictDuplicates(running)
 	replaced := false
 	for n := 1; ; n++ {
 		once := outbound.NewMemoryScope(memory)
@@ -91,6 +92,15 @@ func (s *Store) withRetries(
 			r, _ := of.(*replica)
 			_ = r.head.ReopenForRead(running) // The statement that needs the file reports the error.
 		}
+	}
+}
+
+// duplicateBytesMax is how much the cache may gain before DuckDB's copies of the same data are evicted.
+const duplicateBytesMax = 16 << 20
+
+func (s *Store) evictDuplicates(ctx context.Context) {
+	if s.reader.TakeCached(duplicateBytesMax) {
+		s.sessions.Shrink(ctx)
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 const (
 	// The newest chunks of the files get 1/recentDivisor of the cache's memory.
 	recentDivisor = 4
-	// If the budget allows, the chunks of the last recentSpan are loaded, and older ones up to recentBytesMin per file,
-	// but none from the time of evicted series.
+	// If the budget allows, the chunks of the last recentSpan are loaded. If no warming follows, so are older ones up
+	// to recentBytesMin per file, but none from the time of evicted series.
 	recentSpan     = 2 * shardfile.HourMicros
 	recentBytesMin = 8 << 20
 	// shardsExpected is the number of shards for which budget is reserved while shards are being opened.
@@ -75,8 +75,11 @@ func (s *Store) loadRecent(ctx context.Context, l session.Lease, r *replica, gen
 	}
 	var kept *cache.Recent
 	if budget > 0 {
-		older := max(r.startOfLast(min(recentBytesMin, budget/2)), r.table.NewestEvicted()+1)
-		kept = since(min(r.Extent().NewestBy(s.options.now())-recentSpan, older))
+		from := r.Extent().NewestBy(s.options.now()) - recentSpan
+		if willWarm := r.warming.isAllowed() && from > r.Extent().All.From; !willWarm {
+			from = min(from, max(r.startOfLast(min(recentBytesMin, budget/2)), r.table.NewestEvicted()+1))
+		}
+		kept = since(from)
 	}
 	for divisor := int64(2); kept == nil && budget > 0 && divisor <= 8; divisor *= 4 {
 		// Short chunks take more than estimated.

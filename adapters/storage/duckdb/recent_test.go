@@ -136,4 +136,5 @@ func TestCacheIsWarmedAfterAStart(t *testing.T) {
 	s.restart()
 	s.compact()
 	check(0, daySamples, false)
+	check(0, daySamples, true)
 }

@@ -21,9 +21,11 @@ type warming struct {
 	last atomic.Pointer[time.Time] // nil before the first time
 }
 
-func (w *warming) isDue() bool {
+func (w *warming) isDue() bool { return w.due.Load() && w.isAllowed() }
+
+func (w *warming) isAllowed() bool {
 	last := w.last.Load()
-	return w.due.Load() && (last == nil || time.Since(*last) >= warmInterval)
+	return last == nil || time.Since(*last) >= warmInterval
 }
 
 // warmRecent reloads the recent chunks of r from as far back as its budget allows. If that fails they stay as they are,

@@ -5,12 +5,12 @@ import (
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Content is the data of one series in a block: Hours, Chunks or a rawdata.Column.
+// Content is the data of one series in a block: Hours or Chunks.
 type Content interface {
-	Hours | Chunks | rawdata.Column
+	Hours | Chunks
+	Bytes() int64
 }
 
 // Version identifies the samples in a block: those of generations up to Generation, as of when the file's count of
@@ -39,7 +39,6 @@ type Block[T Content] struct {
 	ids     []catalog.SeriesID // ascending
 	items   []T                // by index in ids; zero for a series without samples
 	all     bool               // series that are not in ids have no samples
-	samples int64
 	bytes   int64
 }
 
@@ -49,8 +48,7 @@ func NewBlock[T Content](version Version, ids []catalog.SeriesID, items []T, all
 	b.bytes = int64(unsafe.Sizeof(*b)) + blockBytes + int64(cap(ids))*int64(unsafe.Sizeof(ids[0])) +
 		int64(cap(items))*int64(unsafe.Sizeof(items[0]))
 	for i := range items {
-		samples, bytes := contentSize(&items[i])
-		b.samples, b.bytes = b.samples+int64(samples), b.bytes+bytes
+		b.bytes += items[i].Bytes()
 	}
 	return b
 }
@@ -58,29 +56,11 @@ func NewBlock[T Content](version Version, ids []catalog.SeriesID, items []T, all
 // blockBytes estimates the memory that the cache itself uses per block.
 const blockBytes = 256
 
-func contentSize[T Content](item *T) (samples int, bytes int64) {
-	switch v := any(item).(type) {
-	case *Hours:
-		return len(*v), v.Bytes()
-	case *Chunks:
-		return len(v.entries), v.Bytes()
-	case *rawdata.Column:
-		return v.Len(), v.Bytes()
-	}
-	return 0, 0
-}
-
 // Version returns the version of the block.
 func (b *Block[T]) Version() Version { return b.version }
 
 // Bytes returns the memory in use.
 func (b *Block[T]) Bytes() int64 { return b.bytes }
-
-// Samples returns the number of samples, hours or chunks.
-func (b *Block[T]) Samples() int64 { return b.samples }
-
-// Len returns the number of series that the block has.
-func (b *Block[T]) Len() int { return len(b.ids) }
 
 // Cursor finds series in a block. It is fast for ascending series.
 type Cursor[T Content] struct {

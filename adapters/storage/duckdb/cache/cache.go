@@ -21,19 +21,14 @@ type kind uint8
 
 const (
 	hours kind = iota + 1
-	columns
 	chunks
 )
 
 func kindOf[T Content]() kind {
-	var zero T
-	switch any(zero).(type) {
-	case Hours:
+	if _, isHours := any((*T)(nil)).(*Hours); isHours {
 		return hours
-	case Chunks:
-		return chunks
 	}
-	return columns
+	return chunks
 }
 
 // A single block, and all running reads together, may use at most 1/limitDivisor of the cache, so that one query cannot
@@ -54,15 +49,9 @@ type Cache struct {
 		recent  *list.List // of *entry, most recently used first
 		bytes   int64      // of blocks
 		reading int64      // reserved for running reads
-		touched map[Key]tooLarge
+		touched map[Key]struct{}
 		stats   Stats
 	}
-}
-
-// tooLarge describes a query whose columns were too many for the cache. The zero value means that there was none.
-type tooLarge struct {
-	columns  int64  // number of columns
-	removals uint64 // the file's removal count at the time
 }
 
 type entry struct {
@@ -85,7 +74,7 @@ type Stats struct {
 // New returns an empty cache of up to bytesMax bytes; 0 means no caching.
 func New(bytesMax int64) *Cache {
 	c := &Cache{bytesMax: bytesMax}
-	c.mu.blocks, c.mu.recent, c.mu.touched = map[Key]*list.Element{}, list.New(), map[Key]tooLarge{}
+	c.mu.blocks, c.mu.recent, c.mu.touched = map[Key]*list.Element{}, list.New(), map[Key]struct{}{}
 	return c
 }
 
@@ -180,7 +169,7 @@ func (c *Cache) Reserve(bytes int64) (release func(), ok bool) {
 	}, true
 }
 
-// Touched records that a query needs columns of key, and reports whether an earlier one did. Data that is needed only
+// Touched records that a query needs chunks of key, and reports whether an earlier one did. Data that is needed only
 // once, as by a scan over everything, is not worth caching.
 func (c *Cache) Touched(key Key) bool {
 	c.mu.Lock()
@@ -191,27 +180,8 @@ func (c *Cache) Touched(key Key) bool {
 	if len(c.mu.touched) >= touchesMax {
 		clear(c.mu.touched)
 	}
-	c.mu.touched[key] = tooLarge{}
+	c.mu.touched[key] = struct{}{}
 	return false
-}
-
-// RememberTooLarge records that a query with the given number of columns, including those of key, was too large for the
-// cache.
-func (c *Cache) RememberTooLarge(key Key, removals uint64, columns int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, touched := c.mu.touched[key]; touched {
-		c.mu.touched[key] = tooLarge{columns: columns, removals: removals}
-	}
-}
-
-// TooLarge reports whether a query with as many columns or fewer, key's among them, was too large for the cache, and no
-// rows of the file were removed since.
-func (c *Cache) TooLarge(key Key, removals uint64, columns int64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	known := c.mu.touched[key]
-	return known.columns > 0 && known.columns <= columns && known.removals == removals
 }
 
 // evictFor evicts blocks until the given number of bytes fits. It returns false if that is impossible. The caller holds

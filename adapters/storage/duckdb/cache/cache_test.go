@@ -1,13 +1,14 @@
 package cache_test
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
 func is(v cache.Version) func(cache.Version) cache.Validity {
@@ -19,19 +20,17 @@ func is(v cache.Version) func(cache.Version) cache.Validity {
 	}
 }
 
-// columnOf has n samples of one value.
-func columnOf(n int, value float64) rawdata.Column {
-	times, values := make([]int64, n), make([]float64, n)
-	for i := range values {
-		times[i], values[i] = int64(i), value
-	}
-	return rawdata.NewColumn(times, values)
+// chunksOf has one chunk of 8 × n bytes, whose generation is the value.
+func chunksOf(n int, value float64) cache.Chunks {
+	return cache.NewChunks([]shardfile.Chunk{{Gen: int64(value), Data: make([]byte, 8*n)}})
 }
 
-func blockOf(v cache.Version, value float64, n int, ids ...catalog.SeriesID) *cache.Block[rawdata.Column] {
-	items := make([]rawdata.Column, len(ids))
+func valueOf(chunks *cache.Chunks) float64 { return float64(slices.Collect(chunks.All())[0].Gen) }
+
+func blockOf(v cache.Version, value float64, n int, ids ...catalog.SeriesID) *cache.Block[cache.Chunks] {
+	items := make([]cache.Chunks, len(ids))
 	for i := range items {
-		items[i] = columnOf(n, value)
+		items[i] = chunksOf(n, value)
 	}
 	return cache.NewBlock(v, ids, items, false)
 }
@@ -64,14 +63,14 @@ func TestGetReturnsLastPut(t *testing.T) {
 					told[place{key, id, v}] = float64(step)
 				}
 			default:
-				b := cache.Get[rawdata.Column](c, key, series, is(version[key]))
+				b := cache.Get[cache.Chunks](c, key, series, is(version[key]))
 				if b == nil {
 					continue
 				}
 				cursor := b.Cursor()
 				for _, id := range series {
 					column, known := cursor.Find(id)
-					if want := told[place{key, id, version[key]}]; !known || column.Values()[0] != want {
+					if want := told[place{key, id, version[key]}]; !known || valueOf(column) != want {
 						t.Fatalf("series %d of %v: known=%v %v, want %v", id, key, known, column, want)
 					}
 				}
@@ -95,19 +94,19 @@ func ascending(ids []uint32) (series []catalog.SeriesID) {
 }
 
 func TestCacheKeepsWhatIsUsed(t *testing.T) {
-	block := func() *cache.Block[rawdata.Column] { return blockOf(cache.Version{}, 1, 100, 0) }
+	block := func() *cache.Block[cache.Chunks] { return blockOf(cache.Version{}, 1, 100, 0) }
 	c := cache.New(block().Bytes() * 5)
 	key := func(day int64) cache.Key { return cache.Key{Owner: 1, Day: day} }
 	for day := range int64(5) {
 		cache.Put(c, key(day), block(), is(cache.Version{}))
 	}
 	ids := []catalog.SeriesID{0}
-	if cache.Get[rawdata.Column](c, key(0), ids, is(cache.Version{})) == nil {
+	if cache.Get[cache.Chunks](c, key(0), ids, is(cache.Version{})) == nil {
 		t.Fatal("the first block is gone though all fit")
 	}
 	cache.Put(c, key(5), block(), is(cache.Version{}))
 	for day, want := range map[int64]bool{0: true, 1: false, 2: true, 5: true} {
-		if got := cache.Get[rawdata.Column](c, key(day), ids, is(cache.Version{})) != nil; got != want {
+		if got := cache.Get[cache.Chunks](c, key(day), ids, is(cache.Version{})) != nil; got != want {
 			t.Errorf("block %d kept=%v, want %v", day, got, want)
 		}
 	}
@@ -122,11 +121,11 @@ func TestOlderQueriesLeaveNewerBlocks(t *testing.T) {
 	newer := func(cache.Version) cache.Validity { return cache.Newer }
 	version := cache.Version{Generation: 2}
 	cache.Put(c, key, blockOf(version, 2, 10, 0), is(version))
-	if cache.Get[rawdata.Column](c, key, ids, newer) != nil {
+	if cache.Get[cache.Chunks](c, key, ids, newer) != nil {
 		t.Error("an earlier query got a newer block")
 	}
 	cache.Put(c, key, blockOf(cache.Version{Generation: 1}, 1, 10, 0), newer)
-	b := cache.Get[rawdata.Column](c, key, ids, is(version))
+	b := cache.Get[cache.Chunks](c, key, ids, is(version))
 	if b == nil || b.Version() != version {
 		t.Error("an earlier query removed the newer block")
 	}
@@ -154,25 +153,5 @@ func TestTouchedTheSecondTime(t *testing.T) {
 	c := cache.New(1)
 	if c.Touched(cache.Key{Day: 1}) || !c.Touched(cache.Key{Day: 1}) || c.Touched(cache.Key{Day: 2}) {
 		t.Error("Touched is not false, true, false")
-	}
-}
-
-// TestTooLargeIsRemembered: only queries with as many columns or more count as too large, until rows are removed.
-func TestTooLargeIsRemembered(t *testing.T) {
-	c := cache.New(1 << 20)
-	key := cache.Key{Owner: 1, Metric: 2, Day: 3, Days: 1}
-	if c.TooLarge(key, 7, 100) {
-		t.Error("a query that was never run is too large")
-	}
-	c.Touched(key)
-	c.RememberTooLarge(key, 7, 100)
-	for _, q := range []struct {
-		removals uint64
-		columns  int64
-		want     bool
-	}{{7, 100, true}, {7, 101, true}, {7, 99, false}, {8, 100, false}} {
-		if got := c.TooLarge(key, q.removals, q.columns); got != q.want {
-			t.Errorf("TooLarge(%d columns after %d removals)=%v, want %v", q.columns, q.removals, got, q.want)
-		}
 	}
 }

@@ -39,7 +39,7 @@ func NewChunks(chunks []shardfile.Chunk) Chunks {
 }
 
 // All yields the chunks in the order in which they were given.
-func (p *Chunks) All() iter.Seq[shardfile.Chunk] {
+func (p Chunks) All() iter.Seq[shardfile.Chunk] {
 	return func(yield func(shardfile.Chunk) bool) {
 		data := p.data
 		for i := range p.entries {
@@ -56,6 +56,6 @@ func (p *Chunks) All() iter.Seq[shardfile.Chunk] {
 }
 
 // Bytes returns the memory in use, without the struct.
-func (p *Chunks) Bytes() int64 {
+func (p Chunks) Bytes() int64 {
 	return int64(cap(p.data) + cap(p.entries)*int(unsafe.Sizeof(chunkEntry{})))
 }

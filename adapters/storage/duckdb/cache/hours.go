@@ -2,10 +2,10 @@
 //
 // Recent holds the newest chunks of a file.
 //
-// Cache maps a Key (file, metric, time window) to a Block, which holds the samples (rawdata.Column, Chunks) or hourly
-// partials (Hours) of some series in that window. A caller looks a block up with Get. On a miss it calls Reserve, reads
-// the data and calls Put. Blocks carry a Version, by which callers decide whether a block is still valid. DESIGN.md
-// describes how queries use the cache.
+// Cache maps a Key (file, metric, time window) to a Block, which holds the Chunks or the hourly partials (Hours) of
+// some series in that window. A caller looks a block up with Get. On a miss it reads the data and calls Put. Blocks
+// carry a Version, by which callers decide whether a block is still valid. DESIGN.md describes how queries use the
+// cache.
 package cache
 
 import (

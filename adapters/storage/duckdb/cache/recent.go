@@ -7,6 +7,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -51,7 +52,9 @@ func (r *Recent) With(
 		return nil, errFull
 	}
 	next := *r
-	read := segmentBuilder{times: metric.NoTime}
+	read, _ := segmentBuilders.Get().(*segmentBuilder)
+	defer segmentBuilders.Put(read)
+	*read = segmentBuilder{times: metric.NoTime, chunks: read.chunks[:0], refs: read.refs[:0]}
 	err := source.Each(ctx, func(p *shardfile.Chunk) error {
 		if p.To < r.From {
 			return nil
@@ -79,6 +82,9 @@ type segmentBuilder struct {
 	chunks []byte
 	refs   []chunkRef
 }
+
+// segmentBuilders lets the shards of a starting node share their buffers, which are larger than the segments.
+var segmentBuilders = sync.Pool{New: func() any { return new(segmentBuilder) }}
 
 // chunkRef identifies a chunk and locates it in segmentBuilder.chunks.
 type chunkRef struct {

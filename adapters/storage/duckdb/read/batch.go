@@ -6,40 +6,36 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// A file stores chunks by day, but PromQL needs them by series. A scan therefore loads the still compressed chunks of
+// A file stores chunks by day, but many queries need them by series. A scan therefore loads the compressed chunks of
 // as many series as fit into a batch, and then decodes one series at a time.
 
 const (
 	// batchBytesMin and batchBytesMax bound the size of a batch. DuckDB reads the neighbours of every chunk, so each
-	// further batch costs about as much as the first. A single series may need more, which is charged to the query.
+	// further batch costs about as much as the first. A single series may need more.
 	batchBytesMin, batchBytesMax = 6 << 20, 32 << 20
 	// batchChunkBytes is the memory of a chunk in a batch, without its data.
 	batchChunkBytes = int(unsafe.Sizeof(linkedChunk{}))
-	// typicalSampleBytes is the size of a typical sample in a batch.
-	typicalSampleBytes = 2
 )
 
 // batchBytes returns the size of a batch, such that all concurrent batches together take a quarter of the cache size.
 func (s *Reader) batchBytes() int {
-	return min(max(int(s.cacheBytesMax)/4/cap(s.uncached), batchBytesMin), batchBytesMax)
+	return min(max(int(s.cacheBytesMax)/4/cap(s.batches), batchBytesMin), batchBytesMax)
 }
 
 // errBatchFull aborts a load that has too many series.
 var errBatchFull = errors.New("the batch is full")
 
-// batch has the chunks of some series of one file.
+// batch has the chunks of some series.
 type batch struct {
-	series []batchSeries
-	chunks []linkedChunk
-	data   []byte
-	taken  int // bytes beyond the size of a batch
+	series  []batchSeries
+	chunks  []linkedChunk
+	data    []byte
+	scratch []shardfile.Chunk
 }
 
 // batchSeries is a list of chunks in the order in which they were read.
@@ -91,128 +87,87 @@ func (b *batch) appendChunks(chunks []shardfile.Chunk, s *batchSeries) []shardfi
 	return chunks
 }
 
-// skipFunc reports whether the samples of a series in a span are not needed.
-type skipFunc func(id catalog.SeriesID, s metric.Interval) bool
-
-// scan adds the series of a selection from its file, or from cached chunks. skip may be nil.
-func (c *sampleCollector) scan(ctx context.Context, all selection, skip skipFunc) error {
-	if len(all.spans) == 0 {
-		return c.addRecent(ctx, &all)
+// loadBatch replaces the content of b with the series of selections, in their order. It returns errBatchFull if they
+// take more than bytesMax.
+func (s *Reader) loadBatch(ctx context.Context, b *batch, selections []selection, bytesMax int) error {
+	firsts, count := make([]int, len(selections)), 0
+	for i := range selections {
+		firsts[i] = count
+		count += len(selections[i].ids)
 	}
-	all.isBatch = true
-	caching := false
-	if c.cachesChunks {
-		w := newLookup[cache.Chunks](c.reader, []selection{all})
-		if w.missing == 0 {
-			return c.inWorkspace(ctx, func() error { return c.addCachedChunks(ctx, &all, w.blocks[0], skip) })
+	b.reset(count)
+	return s.eachChunk(ctx, selections, func(f *foundChunk) error {
+		series := &b.series[firsts[f.selection]+f.index]
+		b.add(series, f)
+		series.Add(f.summary())
+		if b.bytes() > bytesMax {
+			return errBatchFull
 		}
-		missing, _ := w.missingSelections([]selection{all})
-		caching = c.isMedium || w.missing < len(w.windows[0]) || c.reader.queriedBefore(missing)
-	}
+		return nil
+	})
+}
+
+// inBatches calls scan with consecutive parts of the series of a selection, each sized to fill most of a batch. If scan
+// returns errBatchFull for several series, of which it must have added none, it gets fewer of them.
+func (s *Reader) inBatches(ctx context.Context, all selection, scan func(*workspace, *selection) error) error {
+	all.isBatch = true
 	ids := all.ids
-	size := c.seriesPerBatch(len(ids), int(estimateSamples([]selection{all}))*typicalSampleBytes)
-	for len(ids) > 0 && !c.to.isDone(c.selector) {
+	size := s.seriesPerBatch(len(ids), int(estimateSamples([]selection{all}))*typicalSampleBytes)
+	for len(ids) > 0 {
 		size = min(size, len(ids))
 		bytes := 0
-		err := c.inWorkspace(ctx, func() error {
-			defer func() { bytes = c.batch.bytes() }()
-			return c.scanBatch(ctx, all.withSeries(ids[:size]), skip, caching)
+		err := s.inWorkspace(ctx, func(w *workspace) error {
+			defer func() { bytes = w.batch.bytes() }()
+			return scan(w, new(all.withSeries(ids[:size])))
 		})
 		switch {
-		case errors.Is(err, errBatchFull):
-			size, caching = max(1, size/4), caching && size > 1
+		case errors.Is(err, errBatchFull) && size > 1:
+			size = max(1, size/4)
 		case err != nil:
 			return err
 		default:
-			ids, size = ids[size:], min(4*size, c.seriesPerBatch(size, bytes))
+			ids, size = ids[size:], min(4*size, s.seriesPerBatch(size, bytes))
 		}
 	}
 	return nil
 }
 
+// seriesPerBatch returns how many series fill most of a batch, given that count of them take the given bytes.
+func (s *Reader) seriesPerBatch(count, bytes int) int {
+	return max(1, count*(s.batchBytes()/8*7)/max(1, bytes))
+}
+
+// isTooLong reports whether err means that the only series of p exceeds a batch.
+func (p *selection) isTooLong(err error) bool { return errors.Is(err, errBatchFull) && len(p.ids) == 1 }
+
 // workspace is the large memory of a scan.
 type workspace struct {
-	batch   batch
-	decoder decoder
+	batch       batch
+	decoder     decoder
+	isOversized bool // a long series has made it grow
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
 
+// workspacesMax returns how many workspaces may be in use. Their memory is not charged to any query, so it scales with
+// the cache size, and thus with the machine. With enough memory, one query cannot take all of them.
+func workspacesMax(cacheBytesMax int64, threads int) int {
+	const cacheBytesEach = 16 << 20
+	return max(2, min(2*threads, int(cacheBytesMax/cacheBytesEach)))
+}
+
 // inWorkspace waits for a free workspace and calls scan, so that waiting scans hold no large buffers.
-func (c *sampleCollector) inWorkspace(ctx context.Context, scan func() error) error {
-	release, err := c.reader.awaitUncached(ctx)
-	if err != nil {
-		return err
+func (s *Reader) inWorkspace(ctx context.Context, scan func(*workspace) error) error {
+	select {
+	case s.batches <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
-	defer release()
+	defer func() { <-s.batches }()
 	w, _ := workspaces.Get().(*workspace)
-	c.batch, c.decoder, w.decoder = &w.batch, w.decoder, c.decoder
-	err = scan()
-	c.batch, c.decoder, w.decoder = nil, w.decoder, c.decoder
-	if w.batch.taken == 0 && c.longest == freeSamples {
+	err := scan(w)
+	if !w.isOversized {
 		workspaces.Put(w)
 	}
-	_ = c.memory.Take(-int64(w.batch.taken)) // returning memory never fails
 	return err
-}
-
-// seriesPerBatch returns how many series fill most of a batch, given that count of them take the given bytes.
-func (c *sampleCollector) seriesPerBatch(count, bytes int) int {
-	return max(1, count*(c.reader.batchBytes()/8*7)/max(1, bytes))
-}
-
-// scanBatch adds the series of a selection, or none of them if it returns errBatchFull.
-func (c *sampleCollector) scanBatch(ctx context.Context, p selection, skip skipFunc, caching bool) error {
-	if caching {
-		blocks, err := c.cacheChunks(ctx, p)
-		if err != nil {
-			return err
-		}
-		return c.addCachedChunks(ctx, &p, blocks, skip)
-	}
-	if err := c.load(ctx, p, skip); err != nil {
-		return err
-	}
-	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
-		s := &c.batch.series[k]
-		c.chunks = c.batch.appendChunks(c.chunks[:0], s)
-		if err := c.addChunks(ctx, &p, p.ids[k], s.Summary); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// needs reports whether the query needs samples of a series in a span.
-func (c *sampleCollector) needs(id catalog.SeriesID, s metric.Interval, skip skipFunc) bool {
-	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
-}
-
-// load replaces the batch with the needed chunks of a selection. For a series that the receiver defers, it keeps only
-// some chunks.
-func (c *sampleCollector) load(ctx context.Context, p selection, skip skipFunc) error {
-	const growth = 1 << 20
-	b, most := c.batch, c.reader.batchBytes()
-	b.reset(len(p.ids))
-	return c.reader.eachChunk(ctx, []selection{p}, func(f *foundChunk) error {
-		if !c.needs(p.ids[f.index], f.Interval, skip) {
-			return nil
-		}
-		s := &b.series[f.index]
-		if s.Samples == 0 || !c.to.defers(s.Samples) {
-			b.add(s, f)
-		}
-		s.Add(f.summary())
-		switch excess := b.bytes() - most; {
-		case excess <= 0:
-		case len(p.ids) > 1:
-			return errBatchFull
-		case excess > b.taken:
-			if err := c.memory.Take(growth); err != nil {
-				return err
-			}
-			b.taken += growth
-		}
-		return nil
-	})
 }

@@ -28,30 +28,19 @@ func (p *selection) splitAtRecent(s metric.Interval) (stored, recent metric.Inte
 	return metric.Interval{From: s.From, To: p.recent.From - 1}, metric.Interval{From: p.recent.From, To: s.To}
 }
 
-// areRecent reports whether all chunks of selections are in memory.
-func areRecent(selections []selection) bool {
-	for i := range selections {
-		if p := &selections[i]; len(p.spans) > 0 && !p.isRecent(p.spans[0]) {
-			return false
-		}
-	}
-	return true
-}
-
 // foundChunk is a chunk of a selected series, narrowed to one of the selection's spans.
 type foundChunk struct {
 	shardfile.Chunk
 	whole            metric.Interval // before it was narrowed
 	selection, index int             // index is that of the series in the selection's ids
-	isStable         bool            // the data stays valid after the callback
 }
 
-// eachChunk calls use with the chunks of selections, in any order: from memory, and the others with one statement for
-// each form of the heads and one for each sealed file.
+// eachChunk calls use with the chunks of selections, in any order: the recent ones, and the others with one statement
+// for each form of the heads and one for each sealed file.
 func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
 	var statements [len(shardfile.Forms)]chunksStatement
 	var sealed sealedParts
-	f := &foundChunk{isStable: true}
+	f := &foundChunk{}
 	for i := range selections {
 		p := &selections[i]
 		for _, whole := range p.spans {

@@ -7,31 +7,25 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// sampleBlock has the cached samples of a metric in one window of a file.
-type sampleBlock = cache.Block[rawdata.Column]
-
 // sampleCollector passes the series of one selector to a receiver, with their samples from files and memory. It is for
 // one goroutine.
 type sampleCollector struct {
-	reader   *Reader
-	selector int
-	windows  rawdata.Windows
-	to       receiver
-	// cachesChunks is set if a scan uses the cache of chunks.
-	cachesChunks bool
-	isMedium     bool // see Reader.isMedium
-	memory       *outbound.MemoryScope
-	longest      int // the longest series charged to memory, in samples
+	reader      *Reader
+	selector    int
+	windows     rawdata.Windows
+	to          receiver
+	admit       admission
+	memory      *outbound.MemoryScope
+	longest     int // the longest series charged to memory, in samples
+	excessBytes int // charged for a series that exceeds a batch
 
 	decoder
-	batch        *batch // while the collector has a workspace
 	chunks       []shardfile.Chunk
 	columns      []rawdata.Column
 	points       memtable.Points
@@ -47,8 +41,7 @@ var sampleCollectors = sync.Pool{New: func() any { return new(sampleCollector) }
 func (s *Reader) newSampleCollector(p *samplesPart, to receiver) *sampleCollector {
 	c, _ := sampleCollectors.Get().(*sampleCollector)
 	c.reader, c.selector, c.windows, c.to = s, p.selector, p.windows, to
-	c.cachesChunks = !s.cachesSamples(p) && p.samples*typicalSampleBytes <= s.cacheBytesMax/2 && !p.isPiece
-	c.isMedium = p.isMedium
+	c.admit = p.admit
 	c.memory, c.longest = outbound.NewMemoryScope(p.memory), freeSamples
 	return c
 }
@@ -72,16 +65,13 @@ func (c *sampleCollector) reserve(samples int) error {
 	return c.memory.Take(int64(more) * rawdata.SampleBytes)
 }
 
-// add adds the series of selections, which may have no spans. blocks has the cached samples of each, or nil.
-func (c *sampleCollector) add(ctx context.Context, all []selection, blocks [][]*sampleBlock) (err error) {
+// add adds the series of selections, which may have no spans.
+func (c *sampleCollector) add(ctx context.Context, all []selection) (err error) {
 	for k := 0; k < len(all) && !c.to.isDone(c.selector); k++ {
 		p := &all[k]
-		switch {
-		case blocks[k] != nil:
-			err = c.addBlocks(ctx, p, blocks[k])
-		case areRecent(all[k : k+1]):
-			err = c.addRecent(ctx, p)
-		default:
+		if p.isInMemory() {
+			err = c.addInMemory(ctx, p, nil)
+		} else {
 			err = c.to.scan(ctx, c, p)
 		}
 		if err != nil {
@@ -91,29 +81,28 @@ func (c *sampleCollector) add(ctx context.Context, all []selection, blocks [][]*
 	return nil
 }
 
-// addRecent adds the series of a selection whose chunks are in memory.
-func (c *sampleCollector) addRecent(ctx context.Context, p *selection) error {
+// addInMemory adds the series of a selection whose chunks are in memory. skip may be nil.
+func (c *sampleCollector) addInMemory(ctx context.Context, p *selection, skip skipFunc) error {
 	var f foundChunk
 	var stored rawdata.Summary
 	keep := func(f *foundChunk) error {
-		if c.windows.Overlap(f.From, f.To) {
+		if c.needs(p.ids[f.index], f.Interval, skip) {
 			c.chunks = append(c.chunks, f.Chunk)
 			stored.Add(f.summary())
 		}
 		return nil
 	}
-	for _, id := range p.ids {
+	for k := 0; k < len(p.ids) && !c.to.isDone(c.selector); k++ {
 		c.chunks, stored = c.chunks[:0], rawdata.Summary{}
-		for _, span := range p.spans {
-			if err := p.eachRecentOf(id, span, &f, keep); err != nil {
-				return err
-			}
+		f.index = k
+		if err := p.eachInMemory(p.ids[k], &f, keep); err != nil {
+			return err
 		}
-		if err := c.addChunks(ctx, p, id, stored); err != nil {
+		if err := c.addChunks(ctx, p, p.ids[k], stored); err != nil {
 			return err
 		}
 	}
-	c.reader.recentHits.Add(uint64(len(p.spans)))
+	c.reader.countRecentHit(p)
 	return nil
 }
 
@@ -123,9 +112,6 @@ func (c *sampleCollector) addChunks(
 ) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
-	}
-	if c.to.isDone(c.selector) {
-		return nil
 	}
 	if c.to.defers(stored.Samples) {
 		if recent, _ := p.view.Points(id, &c.points); len(recent) > 0 {
@@ -139,78 +125,30 @@ func (c *sampleCollector) addChunks(
 	if err := c.decode(c.chunks, c.windows); err != nil {
 		return err
 	}
-	return c.finish(ctx, p, id, c.columns[:0])
+	return c.finish(ctx, p, id)
 }
 
-// addBlocks adds the series of p. blocks has their stored samples by window.
-func (c *sampleCollector) addBlocks(ctx context.Context, p *selection, blocks []*sampleBlock) error {
-	windows := cursors(blocks)
-	for _, id := range p.ids {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		columns := c.columns[:0]
-		for w := range windows {
-			column, _ := windows[w].Find(id)
-			if column == nil || column.Len() == 0 {
-				continue
-			}
-			for _, piece := range p.spans {
-				lo := column.From(0, piece.From)
-				if hi := column.From(lo, piece.To+1); lo < hi {
-					columns = append(columns, column.Slice(lo, hi))
-				}
-			}
-		}
-		c.samples.Reset()
-		if err := c.finish(ctx, p, id, columns); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// finish merges a series' stored samples, which are either in columns or in c.samples, with those of the memtable and
-// passes it to the receiver.
-func (c *sampleCollector) finish(
-	ctx context.Context, p *selection, id catalog.SeriesID, columns []rawdata.Column,
-) error {
+// finish merges a series' stored samples, which are in c.samples, with those of the memtable and passes it to the
+// receiver.
+func (c *sampleCollector) finish(ctx context.Context, p *selection, id catalog.SeriesID) error {
 	recent, effects := p.view.Points(id, &c.points)
-	if len(recent) > 0 && c.reaches(columns, recent[0].At) {
-		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))
-		c.stored = c.stored[:0]
-		for i := range columns {
-			c.stored = appendPoints(c.stored, &columns[i], 0, columns[i].Len())
+	if len(recent) > 0 {
+		before, _ := slices.BinarySearch(c.samples.Times, recent[0].At)
+		if before < c.samples.Len() {
+			c.stored = appendPoints(c.stored[:0], c.samples.Slice(before, c.samples.Len()))
+			c.both = memtable.Overlay(c.both, c.stored, recent, effects)
+			c.samples = c.samples.Slice(0, before)
+			recent = c.both
 		}
-		c.both = memtable.Overlay(c.both, c.stored, recent, effects)
-		columns, recent = columns[:0], c.both
-		c.samples.Reset()
+		memtable.AppendSamples(&c.samples, recent)
 	}
-	memtable.AppendSamples(&c.samples, recent)
-	if err := c.reserve(c.samples.Len()); err != nil {
+	if err := c.reserve(c.samples.Len()); err != nil || c.samples.Len() == 0 {
 		return err
 	}
-	switch {
-	case c.samples.Len() == 0:
-	case c.to.retainsColumns():
-		columns = append(columns, rawdata.NewColumn(c.samples.Times, slices.Clone(c.samples.Values)))
-	default:
-		columns = append(columns, rawdata.ColumnOf(c.samples.Times, c.samples.Values))
-	}
-	c.columns = columns
-	if len(columns) == 0 {
-		return nil
-	}
+	c.columns = append(c.columns[:0], rawdata.ColumnOf(c.samples.Times, c.samples.Values))
+	columns := c.columns
 	if c.to.retainsColumns() {
-		columns = slices.Clone(columns)
+		columns = []rawdata.Column{rawdata.NewColumn(c.samples.Times, slices.Clone(c.samples.Values))}
 	}
 	return c.to.series(ctx, c.selector, p, id, rawdata.Series{Columns: columns})
-}
-
-// reaches reports whether a stored sample is at a time or later.
-func (c *sampleCollector) reaches(columns []rawdata.Column, at int64) bool {
-	if n := len(columns); n > 0 {
-		return columns[n-1].At(columns[n-1].Len()-1) >= at
-	}
-	return c.samples.Len() > 0 && c.samples.Times[c.samples.Len()-1] >= at
 }

@@ -3,29 +3,26 @@ package read
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 const (
-	// fewColumns and fewSamples bound what one statement of fetchFew reads: columns, one per series and window, and
-	// rows.
+	// fewColumns and fewSamples bound what one statement of cacheFew reads: columns, one per series and window, and
+	// samples.
 	fewColumns = 256
 	fewSamples = 1 << 17
 )
 
-// fetchFew reads and caches the missing windows of metrics with few samples, such as those with few series, batching
-// several metrics per statement. The overhead of a statement over all files exceeds the cost of reading so little, so
-// it pays neither to count the samples first nor to wait for a second query. Windows that are too large remain missing.
-func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], selections []selection) error {
-	most := s.fewSamples()
-	if most == 0 {
-		return nil
-	}
+// cacheFew sets the cached chunks of selections, which admitFirst applies to. It reads those that the cache lacks if
+// they are few, with one statement for several metrics and shards, since its overhead exceeds the cost of the rows.
+func (s *Reader) cacheFew(ctx context.Context, selections []selection) error {
+	w := newLookup[cache.Chunks](s, selections)
 	missing, of := w.missingSelections(selections)
 	next := fewRead{}
 	for len(missing) > 0 {
@@ -34,9 +31,9 @@ func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], select
 			n++
 		}
 		columns, samples := columnsMax(missing[:n]), estimateSamples(missing[:n])
-		if columns <= fewColumns && samples <= most && !s.knownTooLarge(missing[:n]) {
-			if next.columns+columns > fewColumns || next.samples+samples > most {
-				if err := s.readFew(ctx, w, next, most); err != nil {
+		if columns <= fewColumns && samples <= fewSamples {
+			if next.columns+columns > fewColumns || next.samples+samples > fewSamples {
+				if err := s.readFew(ctx, w, next); err != nil {
 					return err
 				}
 				next = fewRead{}
@@ -46,11 +43,16 @@ func (s *Reader) fetchFew(ctx context.Context, w *lookup[rawdata.Column], select
 		}
 		missing, of = missing[n:], of[n:]
 	}
-	return s.readFew(ctx, w, next, most)
+	if err := s.readFew(ctx, w, next); err != nil {
+		return err
+	}
+	for i, blocks := range w.blocks {
+		if !slices.Contains(blocks, nil) {
+			selections[i].cached = blocks
+		}
+	}
+	return nil
 }
-
-// fewSamples returns the bound for the samples of one statement.
-func (s *Reader) fewSamples() int64 { return min(fewSamples, s.cacheBytesMax/8/sampleBytes) }
 
 // fewRead describes what one statement reads.
 type fewRead struct {
@@ -59,53 +61,45 @@ type fewRead struct {
 	columns, samples int64
 }
 
-// estimateSamples estimates the samples in the selections' first spans, assuming that all series of a file have equally
-// many.
-func estimateSamples(selections []selection) (n int64) {
-	for i := range selections {
-		p := &selections[i]
-		n += int64(p.extent.EstimateRows(p.spans[0]) * float64(len(p.ids)) / float64(max(1, len(p.ids),
-			p.view.Series().Stored())))
-	}
-	return n
-}
+// fewBatches are kept apart from the workspaces, so that small queries never wait for large ones.
+var fewBatches = sync.Pool{New: func() any { return new(batch) }}
 
-// samplesLimit returns the read limit for an estimated number of samples.
-func samplesLimit(about int64) int64 { return 2*about + 1024 }
-
-func (s *Reader) readFew(ctx context.Context, w *lookup[rawdata.Column], what fewRead, most int64) error {
+// readFew fills gaps of w. They remain if they are far larger than estimated.
+func (s *Reader) readFew(ctx context.Context, w *lookup[cache.Chunks], what fewRead) error {
 	if len(what.gaps) == 0 {
 		return nil
 	}
-	most = min(most, samplesLimit(what.samples))
-	release, ok := s.cache.Reserve(most * sampleBytes)
+	bytesMax := min(smallBytesMax, s.cacheBytesMax/8)
+	release, ok := s.cache.Reserve(bytesMax)
 	if !ok {
 		return nil
 	}
 	defer release()
 	files := gather(what.gaps)
-	together := make([]selection, len(files))
+	joined := make([]selection, len(files))
 	for i := range files {
-		together[i] = files[i].selection
+		joined[i] = files[i].selection
 	}
-	chunks, err := s.loadChunks(ctx, together, most)
-	if err != nil {
+	b, _ := fewBatches.Get().(*batch)
+	defer fewBatches.Put(b)
+	if err := s.loadBatch(ctx, b, joined, int(bytesMax)); errors.Is(err, errBatchFull) {
+		return nil
+	} else if err != nil {
 		return err
 	}
-	for i := range chunks {
+	first := 0 // the batch's index of the file's first series
+	for i := range files {
 		for _, n := range files[i].of {
 			gap := &what.gaps[n]
-			blocks, err := gap.decode(gap.windows(), func(k int) []shardfile.Chunk {
+			blocks := b.blocks(gap, func(k int) int {
 				at, _ := slices.BinarySearch(files[i].ids, gap.ids[k])
-				return chunks[i][at]
+				return first + at
 			})
-			if err == nil {
-				err = w.fill(s, gap, what.of[n], gap.windows(), blocks)
-			}
-			if err != nil {
+			if err := w.fill(s, gap, what.of[n], gap.windows(), blocks); err != nil {
 				return err
 			}
 		}
+		first += len(files[i].ids)
 	}
 	return nil
 }

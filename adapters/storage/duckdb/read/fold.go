@@ -2,7 +2,6 @@ package read
 
 import (
 	"context"
-	"errors"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
@@ -10,39 +9,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// fold adds the rows of selections in a table as they are read. Their order must not matter to the query.
-func (r *collector) fold(ctx context.Context, t table, selections []selection) error {
+// foldRollups adds the rollups of selections in a table as they are read.
+func (r *collector) foldRollups(ctx context.Context, t table, selections []selection) error {
 	workers := r.workers(rowsMax(t, selections), len(selections), selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
 		part := partition(selections, w, workers)
-		if t == samplesTable {
-			return r.foldSamples(ctx, part, b)
-		}
 		f := &folding{finder: newFinder(part), query: r.query, builder: b}
 		return f.eachBucket(ctx, r.reader.files, t, f.addBucket)
 	})
 }
 
-// foldFewRecent adds the samples of selections if they are in memory and few, which costs less than one statement.
-// Otherwise it adds nothing, and done is false.
-func (r *collector) foldFewRecent(ctx context.Context, selections []selection) (done bool, err error) {
-	if !areFewRecent(selections) {
-		return false, nil
-	}
-	samples := 0 // These series may have far more than others.
-	err = r.reader.eachChunk(ctx, selections, func(f *foundChunk) error {
-		samples += f.Count
-		if samples > fewSamples {
-			return errTooMany
-		}
-		return nil
-	})
-	if errors.Is(err, errTooMany) {
-		return false, nil
-	}
-	return true, r.foldSamples(ctx, selections, r.builder)
-}
-
+// foldSamples adds the chunks of selections as they are read. Their order must not matter to the query.
 func (r *collector) foldSamples(ctx context.Context, selections []selection, b *aggregate.Builder) error {
 	u, _ := decoders.Get().(*decoder)
 	defer decoders.Put(u)

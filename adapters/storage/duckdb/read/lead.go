@@ -17,7 +17,7 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 			func(past *memtable.View, ids []catalog.SeriesID, take func(catalog.SeriesID, []rawdata.Column)) error {
 				// The view is newer than the source, and the file's content may be too.
 				earlier := newSource(src.watched, src.query.Earlier(), past)
-				part := samplesPart{others: earlier.appendSelections(nil, ids), isPiece: past.IsBatch()}
+				part := samplesPart{others: earlier.appendSelections(nil, ids)}
 				to := &leadReceiver{resultReceiver: resultReceiver{result: make(rawdata.Result, 1)}, take: take}
 				return s.readGroup(ctx, []samplesPart{part}, to)
 			})

@@ -10,7 +10,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // finder finds the series of selections that rows belong to, by their seriesNumber.
@@ -97,40 +96,6 @@ func perSeries[T any](selections []selection) [][]T {
 // seriesNumber identifies a series in a statement: the selection's index in the upper half, the series' id in the
 // lower.
 func seriesNumber(selection int, id int64) int64 { return int64(selection)<<32 | id }
-
-// countStatement counts the samples of each series in the hours that overlap the spans.
-type countStatement struct {
-	finder
-	counts [][]int64
-}
-
-// newCountStatement returns nil if some samples are not rolled up.
-func newCountStatement(selections []selection) *countStatement {
-	touched := slices.Clone(selections)
-	for i := range touched {
-		// One span over all is accurate enough, and counts an hour between two spans once.
-		spans := touched[i].spans
-		touched[i].spans = metric.Intervals{
-			{From: shardfile.FloorTo(spans[0].From, shardfile.HourMicros), To: spans[len(spans)-1].To},
-		}
-		if !touched[i].extent.HasHours(touched[i].spans) {
-			return nil
-		}
-	}
-	return &countStatement{finder: newFinder(touched), counts: perSeries[int64](selections)}
-}
-
-func (c *countStatement) run(ctx context.Context, files Files) error {
-	return c.readRollups(ctx, files, hoursTable, shardfile.SamplesSQL, func(chunk engine.DataChunk) error {
-		keys := rollupKeysOf(chunk)
-		for row, count := range chunk.Int64s(3) {
-			if c.findRollup(keys, row) {
-				c.counts[c.selection][c.index] += count
-			}
-		}
-		return nil
-	})
-}
 
 // hoursLoad is the statement that reads hours for the cache.
 type hoursLoad struct {

@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -15,10 +16,11 @@ import (
 // collector adds the samples of shards to the result of one attempt. Recent samples come from memory (memtable.View).
 // Stored samples come from the first of these sources that has them and suits the query:
 //
-//   - the newest chunks, which are in memory, if the query needs few (chunks.go);
-//   - cached hours or samples, which a few statements fill (cached.go, few.go);
-//   - rollups or samples in the files, folded as they are read (fold.go);
-//   - if order matters, samples in the files, series by series (uncached.go).
+//   - the recent chunks, if the query needs few;
+//   - cached hours (cached.go), or rollups in the files (fold.go);
+//   - recent or cached chunks (cachedchunks.go);
+//   - chunks in the files: folded as they are read (fold.go), or in batches if order matters or they are cached
+//     (batch.go).
 type collector struct {
 	reader  *Reader
 	query   aggregate.Query
@@ -30,8 +32,8 @@ func (r *collector) collect(ctx context.Context, sources []source) error {
 	if err := r.reader.findLeads(ctx, sources); err != nil {
 		return err
 	}
-	together := make([]selection, 0, len(sources))
-	var apart []selection
+	allUnordered := make([]selection, 0, len(sources))
+	var allToMerge []selection
 	for i := range sources {
 		src := &sources[i]
 		if r.query.OnlyNewest() {
@@ -40,26 +42,27 @@ func (r *collector) collect(ctx context.Context, sources []source) error {
 			}
 			continue
 		}
-		plain, single := src.selections()
-		if merged := seriesOf(single); len(merged) < len(src.view.Selected()) || len(merged) == 0 {
+		unordered, needsMerge := src.selections()
+		if merged := seriesOf(needsMerge); len(merged) < len(src.view.Selected()) || len(merged) == 0 {
 			if err := src.view.AddExcept(ctx, r.builder, merged); err != nil {
 				return fmt.Errorf("read shard %d: %w", src.shard.ID(), err)
 			}
 		} else if _, known := src.view.Metric(); known {
 			r.builder.MarkKnown()
 		}
-		together, apart = append(together, plain...), append(apart, single...)
+		allUnordered = append(allUnordered, unordered...)
+		allToMerge = append(allToMerge, needsMerge...)
 	}
-	if err := r.addSums(ctx, together); err != nil {
+	if err := r.addSums(ctx, allUnordered); err != nil {
 		return err
 	}
-	return r.addSamples(ctx, apart, true)
+	return r.addSamples(ctx, allToMerge, true)
 }
 
 // addSums adds stored samples whose order does not matter: rollups for whole buckets, samples for the rest.
 func (r *collector) addSums(ctx context.Context, selections []selection) error {
-	if done, err := r.foldFewRecent(ctx, selections); done || err != nil {
-		return err
+	if areFewInMemory(selections, decodedMax+decodedPerColumn*columnsMax(selections)) {
+		return r.scanInMemory(ctx, selections, nil, false)
 	}
 	if r.query.Detail() != 0 || !r.query.Where().IsZero() {
 		return r.addSamples(ctx, selections, false)
@@ -68,9 +71,12 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 	if width == 0 {
 		return r.addSamples(ctx, selections, false)
 	}
-	if t == minutesTable {
-		if done, err := r.addCached(ctx, selections); done || err != nil {
+	if t == minutesTable { // These are not cached, and decoding few samples is cheaper than a statement.
+		if _, err := r.useCache(ctx, selections); err != nil {
 			return err
+		}
+		if areFewInMemory(selections, fewSamples) {
+			return r.scanInMemory(ctx, selections, nil, false)
 		}
 	}
 	whole := make([]selection, 0, len(selections))
@@ -91,14 +97,44 @@ func (r *collector) addSums(ctx context.Context, selections []selection) error {
 	return r.addSamples(ctx, rest, false)
 }
 
-// addCached adds the samples of selections from the cache, which is several times cheaper than SQL over minute rollups.
-// If the cache does not keep them it adds nothing, and done is false.
-func (r *collector) addCached(ctx context.Context, selections []selection) (done bool, err error) {
-	blocks, err := r.reader.samples(ctx, selections)
-	if blocks == nil || err != nil {
-		return false, err
+// decodedMax is roughly how many samples a query decodes instead of reading rollups, in about 0.1 ms. decodedPerColumn
+// is the extra allowance for each cache lookup that this saves.
+const decodedMax, decodedPerColumn = 1 << 15, 256
+
+// errTooMany ends a count of samples.
+var errTooMany = errors.New("too many samples")
+
+// areFewInMemory reports whether the chunks of selections are in memory, and have about samplesMax samples or fewer.
+func areFewInMemory(selections []selection, samplesMax int64) bool {
+	if !areInMemory(selections) || estimateSamples(selections) > min(samplesMax, fewSamples) {
+		return false
 	}
-	return true, r.scan(ctx, decoded{selections: selections, samples: blocks}, false)
+	samples := 0 // These series may have far more than others.
+	count := func(f *foundChunk) error {
+		samples += f.Count
+		if samples > fewSamples {
+			return errTooMany
+		}
+		return nil
+	}
+	var f foundChunk
+	for i := range selections {
+		for _, id := range selections[i].ids {
+			if selections[i].eachInMemory(id, &f, count) != nil {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// useCache returns the admission of selections, and caches their chunks if they are few.
+func (r *collector) useCache(ctx context.Context, selections []selection) (admission, error) {
+	admit := r.reader.admissionOf(selections)
+	if admit != admitFirst {
+		return admit, nil
+	}
+	return admit, r.reader.cacheFew(ctx, selections)
 }
 
 // chooseRollup returns the rollup table whose buckets fit the query's windows, and their width; 0 if there is none.
@@ -146,7 +182,7 @@ func (r *collector) addRollups(ctx context.Context, t table, selections []select
 			return r.scanHours(ctx, selections, blocks)
 		}
 	}
-	return r.fold(ctx, t, selections)
+	return r.foldRollups(ctx, t, selections)
 }
 
 // addSamples adds stored samples. With overlay it merges them with those in memory, in order.
@@ -154,23 +190,39 @@ func (r *collector) addSamples(ctx context.Context, selections []selection, over
 	if len(selections) == 0 {
 		return nil
 	}
-	blocks, err := r.reader.samples(ctx, selections)
+	admit, err := r.useCache(ctx, selections)
 	if err != nil {
 		return err
 	}
-	switch {
-	case blocks != nil:
+	shouldCache := false
+	for i := range selections {
+		isAdmitted := r.reader.findCached(&selections[i], admit)
+		shouldCache = shouldCache || isAdmitted
+	}
+	if areInMemory(selections) {
 		var hours [][]*cache.Block[cache.Hours]
-		if !overlay && canUseBuckets(r.query) && haveHours(selections) && !areFewRecent(selections) {
+		if !overlay && canUseBuckets(r.query) && haveHours(selections) {
 			if hours, err = r.reader.hours(ctx, selections); err != nil {
 				return err
 			}
 		}
-		return r.scan(ctx, decoded{selections: selections, samples: blocks, hours: hours}, overlay)
-	case overlay || r.query.Ordered():
-		return r.scanUncached(ctx, selections, overlay)
+		return r.scanInMemory(ctx, selections, hours, overlay)
 	}
-	return r.fold(ctx, samplesTable, selections)
+	workers := r.workers(rowsMax(samplesTable, selections), len(selections), selections)
+	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
+		part := partition(selections, w, workers)
+		if !shouldCache && !overlay && !r.query.Ordered() {
+			return r.foldSamples(ctx, part, b)
+		}
+		s := newScanner(r.query, b, overlay)
+		defer s.close()
+		for i := range part {
+			if err := r.scanFiles(ctx, s, &part[i], shouldCache); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // canUseBuckets reports whether an hour's partial may replace its samples; see aggregate.Fold.AddBucket.

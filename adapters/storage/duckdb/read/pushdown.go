@@ -65,7 +65,7 @@ func (w *pushdownReceiver) add(part int, s rangefunc.Series, ended func() error)
 }
 
 func (w *pushdownReceiver) scan(ctx context.Context, c *sampleCollector, p *selection) error {
-	if w.query.UsesRollups(c.selector) && !c.isMedium { // Cached chunks are cheaper than a statement.
+	if w.query.UsesRollups(c.selector) && c.admit != admitFirst { // Cached chunks are cheaper than a statement.
 		return w.scanRollups(ctx, c, p)
 	}
 	return c.scan(ctx, *p, nil)

@@ -1,9 +1,9 @@
 // Package read executes queries on the memtables and files of shards, in three steps:
 //
 //	select   the series, times and form that the query needs from each shard (source.go, selection.go, plan.go)
-//	load     from the cache, or with a few statements from the files (chunks.go, cached.go, few.go, load.go, uncached.go),
+//	load     from the cache, or with a few statements from the files (chunks.go, batch.go, few.go, load.go),
 //	         which are the head and the sealed files of each shard (files.go)
-//	fold     into the result: data in memory (scan.go), or rows as they are read (fold.go)
+//	fold     into the result: series by series (scan.go, collect.go), or rows as they are read (fold.go)
 //
 // ../cache/DESIGN.md explains the design.
 package read
@@ -62,7 +62,8 @@ type Reader struct {
 	cache         *cache.Cache
 	cacheBytesMax int64
 	threads       int
-	uncached      chan struct{} // one value for each running step, see awaitUncached
+	batches       chan struct{} // one value for each workspace in use
+	cachedBytes   atomic.Int64  // see TakeCached
 	recentHits    atomic.Uint64
 }
 
@@ -70,7 +71,7 @@ type Reader struct {
 func New(files Files, cacheBytesMax int64, threads int) *Reader {
 	return &Reader{
 		files: files, cache: cache.New(cacheBytesMax), cacheBytesMax: cacheBytesMax, threads: threads,
-		uncached: make(chan struct{}, uncachedSteps(cacheBytesMax, threads)),
+		batches: make(chan struct{}, workspacesMax(cacheBytesMax, threads)),
 	}
 }
 
@@ -78,6 +79,12 @@ func New(files Files, cacheBytesMax int64, threads int) *Reader {
 func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 	stats := s.cache.Stats()
 	return stats.Hits + s.recentHits.Load(), stats.Misses, stats.Bytes
+}
+
+// TakeCached reports whether at least bytesMin were added to the cache since it last returned true.
+func (s *Reader) TakeCached(bytesMin int64) bool {
+	bytes := s.cachedBytes.Load()
+	return bytes >= bytesMin && s.cachedBytes.CompareAndSwap(bytes, 0)
 }
 
 // ClearCache empties the cache.

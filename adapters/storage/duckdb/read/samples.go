@@ -82,57 +82,37 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 
 // readGroup passes the series of several selectors to the receiver. Selectors with few samples share their file reads.
 func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver) error {
-	var stored []selection
+	var small []selection
 	for i := range parts {
-		parts[i].isMedium = s.isMedium(&parts[i])
-		stored = append(stored, s.cacheable(&parts[i])...)
-	}
-	w := newLookup[rawdata.Column](s, stored)
-	if w.missing > 0 {
-		if err := s.fetchFew(ctx, w, stored); err != nil {
-			return err
+		p := &parts[i]
+		if !p.isPiece {
+			p.admit = s.admissionOf(p.others)
 		}
+		if p.admit == admitFirst {
+			small = append(small, p.others...)
+		}
+	}
+	if err := s.cacheFew(ctx, small); err != nil {
+		return err
 	}
 	for i := range parts {
 		p := &parts[i]
+		if p.admit == admitFirst {
+			p.others, small = small[:len(p.others)], small[len(p.others):]
+		}
 		if err := to.newest(p.selector, p.newest); err != nil {
 			return err
 		}
-		n := len(s.cacheable(p))
-		blocks, err := s.blocksOf(ctx, p, w.blocks[:n])
-		if err == nil {
-			err = s.readShards(ctx, p, blocks, to)
-		}
-		if err != nil {
+		if err := s.readShards(ctx, p, to); err != nil {
 			return err
 		}
-		w.blocks = w.blocks[n:]
 	}
 	return nil
 }
 
-// blocksOf returns the cached samples of each selection of a part, or nil for those that are read from chunks. found
-// has the blocks of the cacheable selections, as far as they were in the cache.
-func (s *Reader) blocksOf(ctx context.Context, p *samplesPart, found [][]*sampleBlock) (_ [][]*sampleBlock, err error) {
-	incomplete := func(of []*sampleBlock) bool { return len(of) == 0 || slices.Contains(of, nil) }
-	if len(found) == 0 || slices.ContainsFunc(found, incomplete) {
-		found = nil
-		if stored := withSpans(p.others); s.cachesSamples(p) && !areRecent(stored) {
-			found, err = s.samples(ctx, stored)
-		}
-	}
-	blocks := make([][]*sampleBlock, len(p.others))
-	for k := range p.others {
-		if len(found) > 0 && len(p.others[k].spans) > 0 {
-			blocks[k], found = found[0], found[1:]
-		}
-	}
-	return blocks, err
-}
-
 // readShards passes the series of a part to the receiver in shard order. Large shards are read in parallel.
-func (s *Reader) readShards(ctx context.Context, p *samplesPart, blocks [][]*sampleBlock, to receiver) error {
-	workers := s.workers(p.samples, len(p.others))
+func (s *Reader) readShards(ctx context.Context, p *samplesPart, to receiver) error {
+	workers := s.workers(estimateSamples(p.others), len(p.others))
 	receivers, joins := make([]receiver, workers), make([]func(), workers)
 	receivers[0] = to
 	for w := 1; w < workers; w++ {
@@ -141,7 +121,7 @@ func (s *Reader) readShards(ctx context.Context, p *samplesPart, blocks [][]*sam
 	err := inParallel(ctx, workers, func(ctx context.Context, w int) error {
 		c := s.newSampleCollector(p, receivers[w])
 		defer c.close()
-		return c.add(ctx, partition(p.others, w, workers), partition(blocks, w, workers))
+		return c.add(ctx, partition(p.others, w, workers))
 	})
 	if err != nil {
 		return err
@@ -218,9 +198,8 @@ type samplesPart struct {
 	memory   aggregate.MemoryBudget // of the query
 	newest   []rawdata.Series       // where the newest sample is enough
 	others   []selection            // ascending by shard; they may have no spans
-	samples  int64                  // estimated samples of others in the files
 	isPiece  bool                   // part of a long read, which is not worth caching
-	isMedium bool                   // see Reader.isMedium
+	admit    admission
 }
 
 // partOf returns what sources have for the i-th selector of a query.
@@ -234,33 +213,8 @@ func partOf(q rawdata.Query, i int, sources []source) samplesPart {
 		p.newest = append(p.newest, sources[k].view.Newest()...)
 		p.others = sources[k].appendSelections(p.others, sources[k].view.Selected())
 	}
-	p.samples = estimateSamples(withSpans(p.others))
-	p.isPiece = len(selector.Keys) > 0 || areBatch(p.others)
+	p.isPiece = len(selector.Keys) > 0
 	return p
-}
-
-// cacheableSamplesMax bounds the samples of a selector that are cached decoded. More would evict the samples of many
-// small queries, and are decoded from their chunks in about the time that it takes to copy them.
-func (s *Reader) cacheableSamplesMax() int64 { return min(1<<20, s.cacheBytesMax/rawdata.SampleBytes) }
-
-// isMedium reports whether a part has too many samples for fetchFew, but so few chunks in its windows that they are
-// cached on first use, as for a week of ten series. That saves reading them again for the second query.
-func (s *Reader) isMedium(p *samplesPart) bool {
-	return p.samples > s.fewSamples() && p.samples < s.cacheableSamplesMax() && !p.isPiece &&
-		!areRecent(p.others) && needsMostOfWindows(withSpans(p.others))
-}
-
-// cachesSamples reports whether a part is read through the cache of decoded samples.
-func (s *Reader) cachesSamples(p *samplesPart) bool {
-	return p.samples < s.cacheableSamplesMax() && !p.isPiece && !p.isMedium
-}
-
-// cacheable returns the selections that need data from their files, unless all of it is in memory or it is too large.
-func (s *Reader) cacheable(p *samplesPart) []selection {
-	if !s.cachesSamples(p) || areRecent(p.others) {
-		return nil
-	}
-	return withSpans(p.others)
 }
 
 // withSpans returns the selections that need something of their files.

@@ -8,10 +8,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 func scanQuery(t interface{ Fatal(args ...any) }, spec aggregate.QuerySpec) (aggregate.Query, metric.Series) {
@@ -27,7 +28,7 @@ func scanQuery(t interface{ Fatal(args ...any) }, spec aggregate.QuerySpec) (agg
 	return q, series
 }
 
-// TestScanStops cancels a scan between two steps of one column.
+// TestScanStops cancels a scan before a chunk.
 func TestScanStops(t *testing.T) {
 	q, series := scanQuery(t, aggregate.QuerySpec{})
 	b := aggregate.NewBuilder(q)
@@ -35,20 +36,21 @@ func TestScanStops(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	times := make([]int64, 2*stepMax)
-	for i := range times {
-		times[i] = int64(i)
+	s := newScanner(q, b, false)
+	s.fold = fold
+	var encoder chunk.Encoder
+	for h, data := range encoder.Chunks([]int64{0}, []float64{1}) {
+		s.chunks = []shardfile.Chunk{{Count: h.Count, Data: data}}
 	}
-	c := rawdata.NewColumn(times, make([]float64, len(times)))
 	ctx, cancel := context.WithCancelCause(t.Context())
 	gone := errors.New("the client went away")
 	cancel(gone)
-	if err := newScanner(q, b, false).addColumn(ctx, fold, &c, 0, c.Len()); !errors.Is(err, gone) {
+	if err := s.addChunks(ctx); !errors.Is(err, gone) {
 		t.Errorf("err=%v, want %v", err, gone)
 	}
 }
 
-// TestScanOverlays merges stored columns with memtable samples in every possible interleaving, and compares the result
+// TestScanOverlays merges stored samples with memtable samples in every possible interleaving, and compares the result
 // with a single list of all samples. The requested details depend on the order.
 func TestScanOverlays(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -85,25 +87,21 @@ func TestScanOverlays(t *testing.T) {
 		got := aggregate.NewBuilder(q)
 		s := newScanner(q, got, true)
 		s.recent, s.effects = recent, effects
-		if fold, err = got.Fold(series); err != nil {
+		if s.fold, err = got.Fold(series); err != nil {
 			t.Fatal(err)
 		}
 		cut := rapid.IntRange(0, len(stored)).Draw(t, "cut")
 		for cut > 0 && cut < len(stored) && stored[cut].At == stored[cut-1].At {
-			cut++ // Samples of one time lie in one column.
+			cut++ // Samples of one time lie in one piece.
 		}
 		for _, piece := range [][]memtable.Point{stored[:cut], stored[cut:]} {
-			var times []int64
-			var values []float64
-			for _, p := range piece {
-				times, values = append(times, p.At), append(values, p.Value)
-			}
-			c := rawdata.NewColumn(times, values)
-			if err := s.window(t.Context(), fold, metric.Intervals{{From: 0, To: 30}}, &c, nil); err != nil {
+			var samples chunk.Samples
+			memtable.SetSamples(&samples, piece)
+			if err := s.addPiece(samples); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := s.addPoints(fold, s.recent); err != nil {
+		if err := s.addPoints(s.recent); err != nil {
 			t.Fatal(err)
 		}
 		a, b := got.Table(), want.Table()

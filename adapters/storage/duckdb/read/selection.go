@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -15,6 +16,7 @@ type selection struct {
 	ids     []catalog.SeriesID // of the selected series, ascending; at least one
 	spans   metric.Intervals   // ascending and disjoint; at least one
 	metrics metrics            // of the series, if they are of several
+	cached  []*chunkBlock      // those of olderWindows; nil if the cache lacks some or was not searched
 	isBatch bool               // of a scan, see batch.go
 }
 
@@ -179,3 +181,17 @@ func list[T catalog.SeriesID | catalog.MetricID](a *parameters, ids []T) string 
 
 // union joins the parts of a statement.
 func union(members []string) string { return strings.Join(members, " UNION ALL ") }
+
+// withSeries returns the selection with these of its series.
+func (p *selection) withSeries(ids []catalog.SeriesID) selection {
+	some := *p
+	some.ids = ids
+	return some
+}
+
+// inWindow returns the part of the selection that lies in a window.
+func (p *selection) inWindow(w shardfile.Window) selection {
+	part := *p
+	part.spans = p.spans.Intersect(w.Span())
+	return part
+}

@@ -160,7 +160,7 @@ func (src *source) appendSelections(all []selection, ids []catalog.SeriesID) []s
 
 // selections divides the selected series that have rows to read in two: those whose stored and recent samples can be
 // aggregated separately, and those whose samples must be merged in order first.
-func (src *source) selections() (together, apart []selection) {
+func (src *source) selections() (unordered, needsMerge []selection) {
 	ids := src.view.Selected()
 	stored := withSpans(src.appendSelections(nil, ids))
 	if len(stored) == 0 || src.query.Ordered() {
