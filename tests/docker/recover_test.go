@@ -127,6 +127,10 @@ func (s *stack) followRecoverySteps(ctx context.Context, t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, page, found := bytes.Cut(page, []byte("## Recovering a docker-compose cluster"))
+	if !found {
+		t.Fatal("damage.md lacks the steps for docker-compose")
+	}
 	var script bytes.Buffer
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllSubmatch(page, -1) {
 		script.Write(block[1])
