@@ -210,7 +210,7 @@ test-package: package # install the package, alone and as a cluster of three, on
 	tests/package/cluster.sh bin/raftmetrics_*.deb
 
 .PHONY: test-runbooks
-test-runbooks: bin/released ## follow the operators' procedures in their situations, and test the load balancer (needs haproxy)
+test-runbooks: bin/released # follow the operators' procedures in their situations, and test the load balancer (needs haproxy)
 	$(TEST) -count=1 -parallel 2 -timeout 45m -v ./tests/e2e -run '^Test(Accidents|Balancer)$$' \
 		-runbooks -release $(CURDIR)/bin/released
 
@@ -249,9 +249,13 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-peers bench-shapes bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
+bench: bench-basic bench-peers bench-shapes bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
+
+.PHONY: bench-basic
+bench-basic: build # measure single requests beside etcd (apt install etcd-server), and during flushes and a seal
+	$(GO) run ./tests/bench -shapes basic -etcd etcd $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes

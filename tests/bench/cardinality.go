@@ -26,7 +26,6 @@ var cardinalityShapes = []struct {
 	{"restart", measureRestart},
 	{"churn", measureChurn},
 	{"events", measureEvents},
-	{"six", measureSix},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 const (
 	rowRejected = "requests with rejected series"
 	rowInMemory = "series in memory"
+	rowFirstNew = "first new series after the start, ms"
 	relative    = ", relative to none ended"
 )
 
@@ -39,7 +41,9 @@ func measureChurn(ctx context.Context, o options, folder string, out io.Writer) 
 				if err != nil {
 					return err
 				}
-				rows := []string{rowRejected, rowInMemory, rowStartCPU, rowStartTime, rowStartMemory, rowDiskMiB}
+				rows := []string{
+					rowRejected, rowInMemory, rowStartCPU, rowStartTime, rowStartMemory, rowFirstNew, rowDiskMiB,
+				}
 				if without != nil {
 					rows = append(rows, t.addRatios(all, without, rowStartCPU, rowStartTime, rowStartMemory)...)
 				}
@@ -118,6 +122,16 @@ func (t *trial) measureChurn(ctx context.Context, active, ended int) ([]figures,
 	}
 	if err := t.restart(ctx, all); err != nil {
 		return nil, err
+	}
+	for i, s := range t.systems {
+		client := node.NewClient(s.urls[0], 1)
+		sent := time.Now()
+		err := writeOne(ctx, client, sent, 1)
+		all[i][rowFirstNew] = float64(time.Since(sent)) / milliseconds
+		client.Close()
+		if err != nil {
+			return nil, err
+		}
 	}
 	checks := pods.Checks()
 	if oldest != nil {

@@ -54,7 +54,7 @@ func (t *trial) runQueries(ctx context.Context) error {
 				return err
 			}
 			t.pace(1) // as the samples come in from now on
-			if err := t.start(ctx); err != nil {
+			if err := t.startAndReport(ctx); err != nil {
 				return err
 			}
 		}
@@ -102,6 +102,19 @@ func (t *trial) watch(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// startAndReport starts the systems, and reports what they use until they are idle.
+func (t *trial) startAndReport(ctx context.Context) error {
+	if err := t.start(ctx); err != nil {
+		return err
+	}
+	if err := onAll(t.systems, func(_ int, s *system) error { return s.awaitIdle(ctx) }); err != nil {
+		return err
+	}
+	starts, err := t.describeStarts()
+	progress("%s", starts)
+	return err
 }
 
 // keepSending sends a load to all systems until ctx ends.

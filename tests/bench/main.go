@@ -4,8 +4,8 @@
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
 // month of that (package month, month.go), a year with an archive (package aged, aged.go), many series
-// (cardinality.go), a few scraped hosts (everyday.go), or how costs grow with the days in a shard (history.go).
-// docs/performance.md has the results.
+// (cardinality.go), a few scraped hosts (everyday.go), single requests of the basic API (basic.go), or how costs grow
+// with the days in a shard (history.go). docs/performance.md has the results.
 package main
 
 import (
@@ -29,6 +29,7 @@ type options struct {
 	binary  string
 	before  string
 	peer    string
+	etcd    string
 	systems string
 	seed    uint64
 	profile string
@@ -78,6 +79,7 @@ func main() {
 	flag.StringVar(&o.binary, "binary", "bin/raftmetrics", "the server to measure")
 	flag.StringVar(&o.before, "before", "", "another version's binary, which is measured too")
 	flag.StringVar(&o.peer, "peer", "", "VictoriaMetrics' binary, which is measured too")
+	flag.StringVar(&o.etcd, "etcd", "", "etcd's binary, which the shape basic measures too")
 	flag.StringVar(&o.systems, "systems", "", "systems to measure, of one,before,three,peer; empty: all there are")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of the values")
 	flag.StringVar(&o.profile, "profile", "", "write CPU profiles of all nodes to files whose names begin so")
@@ -105,13 +107,13 @@ func main() {
 	flag.StringVar(&o.dashboards, "dashboards", "",
 		"the shape month runs the queries of these Grafana dashboards, such as 'dir/*.json', over data made for them")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
-	flag.Func("series", "series of the shapes series, restart, churn, events and six, as a comma list (default 100000)",
+	flag.Func("series", "series of the shapes series, restart, churn and events, as a comma list (default 100000)",
 		func(text string) (err error) {
 			o.sizes, err = parseSizes(text)
 			return err
 		})
 	flag.IntVar(&o.scrapes, "scrapes", 12,
-		"scrapes of known series in the shapes series, restart and six; more where that is under a million samples")
+		"scrapes of known series in the shapes series and restart; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")
 	flag.Float64Var(&o.gigabytes, "gigabytes", 1,
 		"GB of the smaller node of the shape history; the larger one has ten times as much")

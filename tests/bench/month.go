@@ -61,6 +61,9 @@ func measureMonth(ctx context.Context, o options, shape, folder string, out io.W
 		return err
 	}
 	report := monthReport{systems: t.systems, peer: t.peer()}
+	if report.starts, err = t.describeStarts(); err != nil {
+		return err
+	}
 	for _, q := range queries {
 		costs, err := t.measure(ctx, q)
 		if err != nil {
@@ -156,6 +159,21 @@ func (s *system) prepare(ctx context.Context) error {
 		}
 	}
 	return s.awaitIdle(ctx)
+}
+
+// describeStarts returns what each system has used since its start. That belongs beside the figures of first runs,
+// since a start can do their work in advance.
+func (t *trial) describeStarts() (string, error) {
+	var text strings.Builder
+	for _, s := range t.systems {
+		memory, err := node.MemoryOf(s.pids...)
+		if err != nil {
+			return "", err
+		}
+		_, _ = fmt.Fprintf(&text, "%s: the start took %.2f CPU-seconds and at most %d MiB\n",
+			s.name, s.cpu().Seconds(), memory.Peak/mebi)
+	}
+	return text.String(), nil
 }
 
 // measure runs a query on one system after the other.

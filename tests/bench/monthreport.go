@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/month"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
@@ -16,6 +17,7 @@ type monthReport struct {
 	systems []*system
 	peer    int // the index of VictoriaMetrics, or -1
 	rows    []monthRow
+	starts  string // see describeStarts
 }
 
 type monthRow struct {
@@ -39,13 +41,21 @@ func (r monthReport) print(out io.Writer) (err error) {
 			}
 		}
 	}
-	_, _ = fmt.Fprintln(out)
+	_, _ = fmt.Fprint(out, "\n", r.starts)
 	for i, s := range r.systems {
 		memory, failed := node.MemoryOf(s.pids...)
 		peak := memory.Peak
+		var firstRuns time.Duration
+		var promQLPeak int64
 		for _, row := range r.rows {
 			peak = max(peak, row.costs[i].memory)
+			if row.query.PromQL {
+				firstRuns += row.costs[i].first
+				promQLPeak = max(promQLPeak, row.costs[i].memory)
+			}
 		}
+		_, _ = fmt.Fprintf(out, "%s: PromQL took %.2f CPU-seconds for all first runs, and at most %d MiB\n",
+			s.name, firstRuns.Seconds(), promQLPeak/mebi)
 		_, _ = fmt.Fprintf(out, "%s: %d MiB at most during the queries; after them %d, of which %d anonymous\n",
 			s.name, peak/mebi, memory.Resident/mebi, memory.Anon/mebi)
 		err = errors.Join(err, failed)

@@ -50,7 +50,7 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape}
+	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape, basicShape}
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
 	}
@@ -86,6 +86,9 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	}
 	if err == nil && slices.Contains(strings.Split(o.shapes, ","), historyShape) {
 		err = measureHistory(ctx, o, folder, out)
+	}
+	if err == nil && slices.Contains(strings.Split(o.shapes, ","), basicShape) {
+		err = measureBasic(ctx, o, folder, out)
 	}
 	for _, s := range cardinalityShapes {
 		if err == nil && slices.Contains(strings.Split(o.shapes, ","), s.name) {

@@ -36,6 +36,7 @@ const (
 type system struct {
 	name    string
 	peer    bool
+	isEtcd  bool
 	before  bool     // another version of the server
 	urls    []string // of its nodes
 	pids    []int
@@ -53,14 +54,6 @@ type system struct {
 	// allowsRejections makes requests with rejected samples count in rejected, instead of ending the run.
 	allowsRejections bool
 	rejected         atomic.Int64
-}
-
-// networkBytes returns the bytes that the nodes have sent to each other.
-func (s *system) networkBytes() (int64, error) {
-	if s.cluster == nil {
-		return 0, nil
-	}
-	return s.cluster.BytesBetweenNodes()
 }
 
 // cpu returns the CPU time that all of its processes have used.
@@ -211,12 +204,7 @@ func startThreeBefore(ctx context.Context, o options, folder string) (*system, e
 
 // startThree starts a control node and two workers, each with a replica of every shard.
 func startThree(ctx context.Context, o options, folder string) (*system, error) {
-	return startCluster(ctx, o, "three nodes", fleet.Options{Folder: folder, Workers: clusterNodes - 1, Direct: true})
-}
-
-// startCluster starts a cluster with three replicas of each shard.
-func startCluster(ctx context.Context, o options, name string, layout fleet.Options) (*system, error) {
-	layout.Binary = o.binary
+	layout := fleet.Options{Binary: o.binary, Folder: folder, Workers: clusterNodes - 1, Direct: true}
 	layout.Environment = append(slices.Concat(o.environment, o.settings), fmt.Sprintf("SHARDS=%d", shards),
 		"LOG_LEVEL=warn")
 	f, err := fleet.New(ctx, layout)
@@ -226,7 +214,7 @@ func startCluster(ctx context.Context, o options, name string, layout fleet.Opti
 	if err := errors.Join(f.Start(ctx), awaitWhole(ctx, f)); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	s := &system{name: name, cluster: f, folder: layout.Folder, newestLog: func() string {
+	s := &system{name: "three nodes", cluster: f, folder: layout.Folder, newestLog: func() string {
 		var logs strings.Builder
 		f.Logs(&logs)
 		return logs.String()

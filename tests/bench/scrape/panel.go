@@ -65,9 +65,17 @@ func (s Shape) Everything(now time.Time) (titles, paths []string) {
 		paths = append(paths, "/api/v1/query?"+url.Values{"query": {query}, "time": {at}, "nocache": {"1"}}.Encode())
 	}
 	hour := url.Values{"start": {strconv.FormatInt(now.Add(-panelSpan).Unix(), 10)}, "end": {at}}.Encode()
-	return append(titles, "series of a pod", "names of all metrics"),
-		append(paths, "/api/v1/series?"+hour+"&"+url.Values{"match[]": {pod}}.Encode(),
-			"/api/v1/label/__name__/values?"+hour)
+	titles = append(titles, "series of a pod", "names of all metrics")
+	paths = append(paths, "/api/v1/series?"+hour+"&"+url.Values{"match[]": {pod}}.Encode(),
+		"/api/v1/label/__name__/values?"+hour)
+
+	end := now.Add(-s.Span() / 2)
+	past := url.Values{
+		"start": {strconv.FormatInt(end.Add(-panelSpan).Unix(), 10)}, "end": {strconv.FormatInt(end.Unix(), 10)},
+	}.Encode()
+	return append(titles, "names in a past hour", "pods in a past hour", "pods of a metric in a past hour"),
+		append(paths, "/api/v1/label/__name__/values?"+past, "/api/v1/label/pod/values?"+past,
+			"/api/v1/label/pod/values?"+past+"&"+url.Values{"match[]": {s.Metric(0)}}.Encode())
 }
 
 // Days returns lists of requests by day over a shape's whole span, for each metric and for one series of each, with a

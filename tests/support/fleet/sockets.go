@@ -1,14 +1,11 @@
 package fleet
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"syscall"
 
 	"github.com/vishvananda/netlink"
 )
@@ -37,35 +34,6 @@ const (
 	portAfter = 32_000
 	portTries = 1000
 )
-
-// BytesBetweenNodes returns the TCP payload that the open connections between running nodes have carried so far, as the
-// kernel has counted it. It is for a fleet with Options.Direct.
-func (f *Fleet) BytesBetweenNodes() (total int64, err error) {
-	isOpenInNode, isNodeAddress := map[string]bool{}, map[string]bool{}
-	for _, n := range f.Nodes {
-		if n.Process != nil {
-			isNodeAddress[n.Address] = true
-			for _, target := range descriptorsOf(n.Process.PID()) {
-				isOpenInNode[target] = true
-			}
-		}
-	}
-	sockets, err := netlink.SocketDiagTCPInfo(syscall.AF_INET)
-	for try := 1; errors.Is(err, netlink.ErrDumpInterrupted) && try < dumpTries; try++ {
-		sockets, err = netlink.SocketDiagTCPInfo(syscall.AF_INET)
-	}
-	if err != nil {
-		return 0, fmt.Errorf("list sockets: %w", err)
-	}
-	for _, s := range sockets {
-		id := s.InetDiagMsg.ID
-		to := net.JoinHostPort(id.Destination.String(), strconv.Itoa(int(id.DestinationPort)))
-		if s.TCPInfo != nil && isNodeAddress[to] && isOpenInNode[fmt.Sprintf("socket:[%d]", s.InetDiagMsg.INode)] {
-			total += int64(s.TCPInfo.Bytes_acked + s.TCPInfo.Bytes_received)
-		}
-	}
-	return total, nil
-}
 
 // dumpTries bounds the attempts to list sockets while others come and go.
 const dumpTries = 10
