@@ -185,8 +185,8 @@ var definitions = map[Metric]definition{
 		counter, "Samples of shard files that were dropped because the retention expired them.", nil, nil,
 	},
 	StorageFreedBytes: {counter, "Bytes of shard files returned to the file system.", nil, nil},
-	CacheHits:         {counter, "Query cache hits for decoded columns of shard files.", nil, nil},
-	CacheMisses:       {counter, "Query cache misses for decoded columns of shard files.", nil, nil},
+	CacheHits:         {counter, "Query cache hits for chunks and rollups of shard files.", nil, nil},
+	CacheMisses:       {counter, "Query cache misses for chunks and rollups of shard files.", nil, nil},
 
 	TransportSentBytes:     {counter, "Bytes of Raft messages sent, by peer.", []string{"peer"}, nil},
 	TransportSentMessages:  {counter, "Raft messages sent, by peer.", []string{"peer"}, nil},

@@ -89,6 +89,3 @@ func (c *Column) From(lo int, at int64) int {
 	}
 	return int((at-c.first-1)/c.step) + 1
 }
-
-// Bytes returns the memory in use, without the struct.
-func (c *Column) Bytes() int64 { return 8 * int64(cap(c.times)+cap(c.values)) }

@@ -46,7 +46,8 @@ func TestRegularTimesUseNoMemory(t *testing.T) {
 	times = slices.Clone(times)
 	times[3]++
 	other := rawdata.NewColumn(times, values)
-	if regular.Bytes() != 32 || other.Bytes() != 64 {
-		t.Errorf("%d and %d bytes, want 32 and 64", regular.Bytes(), other.Bytes())
+	_, isRegular := regular.Step()
+	if _, isOtherRegular := other.Step(); !isRegular || isOtherRegular {
+		t.Errorf("regular: %t and %t, want true and false", isRegular, isOtherRegular)
 	}
 }

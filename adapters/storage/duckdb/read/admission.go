@@ -11,61 +11,42 @@ const (
 )
 
 const (
-	// typicalSampleBytes is the size of a typical sample in a batch or in the cache.
-	typicalSampleBytes = 2
 	// cachedColumnBytes is roughly what the cache needs for a series in a window, beside its samples.
 	cachedColumnBytes = 96
 	// smallBytesMax bounds the chunks of a selector that are cached on first use, such as a week of 25 series.
 	smallBytesMax = 2 << 20
 )
 
+// selectorBytesMax bounds the chunks that are cached for one selector, whose last blocks must not evict its first.
+func (s *Reader) selectorBytesMax() int64 { return s.cacheBytesMax / 2 }
+
+// firstBytesMax bounds the chunks of admitFirst.
+func (s *Reader) firstBytesMax() int64 { return min(smallBytesMax, s.cacheBytesMax/8) }
+
 // admissionOf returns the admission for the selections of one selector.
 func (s *Reader) admissionOf(selections []selection) admission {
 	if areBatch(selections) || areInMemory(selections) {
 		return admitNever
 	}
-	switch bytes := estimateCachedBytes(selections); {
-	case bytes >= s.cacheBytesMax/2: // The last blocks could evict the first ones.
+	switch bytes := s.estimateCachedBytes(selections); {
+	case bytes >= s.selectorBytesMax():
 		return admitNever
-	case bytes > min(smallBytesMax, s.cacheBytesMax/8):
+	case bytes > s.firstBytesMax():
 		return admitRepeated
 	}
 	return admitFirst
 }
 
 // estimateCachedBytes estimates the size of the chunks in the windows of selections, which are cached whole.
-func estimateCachedBytes(selections []selection) (bytes int64) {
+func (s *Reader) estimateCachedBytes(selections []selection) (bytes int64) {
 	for i := range selections {
 		p := &selections[i]
+		sampleBytes := s.sizes.of(p)
 		for _, w := range p.olderWindows() {
-			samples := int64(float64(p.extent.RowsIn(w)) * p.share())
-			bytes += samples*typicalSampleBytes + int64(len(p.ids))*cachedColumnBytes
+			bytes += int64(float64(p.extent.RowsIn(w))*p.share()*sampleBytes) + int64(len(p.ids))*cachedColumnBytes
 		}
 	}
 	return bytes
-}
-
-// estimateSamples estimates the samples in the selections' first spans.
-func estimateSamples(selections []selection) (n int64) {
-	for i := range selections {
-		if p := &selections[i]; len(p.spans) > 0 {
-			n += int64(p.extent.EstimateRows(p.spans[0]) * p.share())
-		}
-	}
-	return n
-}
-
-// share estimates the part of a file's samples that the selected series have, assuming that all have equally many.
-func (p *selection) share() float64 {
-	return float64(len(p.ids)) / float64(max(1, len(p.ids), p.view.Series().Stored()))
-}
-
-// columnsMax bounds the number of columns, one per series and window, of missing.
-func columnsMax(missing []selection) (n int64) {
-	for i := range missing {
-		n += int64(len(missing[i].ids) * len(missing[i].windows()))
-	}
-	return n
 }
 
 // queriedBefore reports whether an earlier query needed all missing windows, and records that this one does.

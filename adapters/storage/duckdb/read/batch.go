@@ -112,7 +112,7 @@ func (s *Reader) loadBatch(ctx context.Context, b *batch, selections []selection
 func (s *Reader) inBatches(ctx context.Context, all selection, scan func(*workspace, *selection) error) error {
 	all.isBatch = true
 	ids := all.ids
-	size := s.seriesPerBatch(len(ids), int(estimateSamples([]selection{all}))*typicalSampleBytes)
+	size := s.seriesPerBatch(len(ids), int(float64(estimateSamples([]selection{all}))*s.sizes.of(&all)))
 	for len(ids) > 0 {
 		size = min(size, len(ids))
 		bytes := 0

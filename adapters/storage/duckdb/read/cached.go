@@ -62,25 +62,28 @@ func (p *selection) olderWindows() []shardfile.Window {
 	return all[:sort.Search(len(all), func(i int) bool { return p.isRecent(all[i].Span()) })]
 }
 
-// missingSelections returns the selections with missing blocks, each with one span from its first missing window to its
-// last, and their indexes in selections.
+// missingSelections returns the parts of selections whose blocks are missing, and the indexes of their selections. Each
+// has one span of whole windows, all of which its selection needs.
 func (w *lookup[T]) missingSelections(selections []selection) (missing []selection, of []int) {
 	for i := range selections {
-		first, last := -1, -1
-		for k, b := range w.blocks[i] {
-			if b == nil {
-				if first < 0 {
-					first = k
-				}
-				last = k
+		p := &selections[i]
+		first := -1 // the window at which the last part begins
+		for k, window := range w.windows[i] {
+			if w.blocks[i][k] != nil {
+				continue
 			}
+			if first >= 0 {
+				span := &missing[len(missing)-1].spans[0]
+				if longer := span.Hull(window.Span()); len(p.extent.Overlapping(longer)) == k-first+1 {
+					*span = longer
+					continue
+				}
+			}
+			first = k
+			gap := *p
+			gap.spans = metric.Intervals{window.Span()}
+			missing, of = append(missing, gap), append(of, i)
 		}
-		if first < 0 {
-			continue
-		}
-		gap := selections[i]
-		gap.spans = metric.Intervals{{From: w.windows[i][first].Span().From, To: w.windows[i][last].Span().To}}
-		missing, of = append(missing, gap), append(of, i)
 	}
 	return missing, of
 }

@@ -26,16 +26,38 @@ func (s *Reader) findCached(p *selection, admit admission) (shouldCache bool) {
 }
 
 // cacheChunks sets p.cached. It reads the windows that the cache lacks into b and adds them to the cache, or returns
-// errBatchFull.
+// errBatchFull. A single series that exceeds a batch is read window by window.
 func (s *Reader) cacheChunks(ctx context.Context, b *batch, p *selection) error {
+	if err := s.cacheBatch(ctx, b, p); !p.isTooLong(err) {
+		return err
+	}
+	var blocks []*chunkBlock
+	bytes := int64(0)
+	for _, window := range p.olderWindows() {
+		part := p.inWindow(window)
+		if err := s.cacheBatch(ctx, b, &part); err != nil {
+			return err
+		}
+		bytes += int64(b.bytes())
+		if bytes >= s.selectorBytesMax() {
+			return errBatchFull
+		}
+		blocks = append(blocks, part.cached...)
+	}
+	p.cached = blocks
+	return nil
+}
+
+// cacheBatch is cacheChunks with a single load.
+func (s *Reader) cacheBatch(ctx context.Context, b *batch, p *selection) error {
 	w := newLookup[cache.Chunks](s, []selection{*p})
 	missing, _ := w.missingSelections([]selection{*p})
 	if err := s.loadBatch(ctx, b, missing, s.batchBytes()); err != nil {
 		return err
 	}
-	if len(missing) > 0 {
-		gap := &missing[0]
-		blocks := b.blocks(gap, func(k int) int { return k })
+	for i := range missing {
+		gap := &missing[i]
+		blocks := b.blocks(gap, func(k int) int { return i*len(p.ids) + k })
 		if err := w.fill(s, gap, 0, gap.windows(), blocks); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package read
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
@@ -35,9 +36,26 @@ type foundChunk struct {
 	selection, index int             // index is that of the series in the selection's ids
 }
 
-// eachChunk calls use with the chunks of selections, in any order: the recent ones, and the others with one statement
-// for each form of the heads and one for each sealed file.
+// eachChunk calls use with the chunks of selections, in any order, and records their sizes.
 func (s *Reader) eachChunk(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
+	bytes := make([]float64, len(selections))
+	err := s.readChunks(ctx, selections, func(f *foundChunk) error {
+		bytes[f.selection] += float64(len(f.Data)+batchChunkBytes) * float64(f.summary().Samples) / float64(f.Count)
+		return use(f)
+	})
+	for i := range selections {
+		if err == nil {
+			s.sizes.record(&selections[i], bytes[i])
+		} else if errors.Is(err, errBatchFull) {
+			s.sizes.record(&selections[i], 2*bytes[i]) // a guess, until a read is complete
+		}
+	}
+	return err
+}
+
+// readChunks passes the recent chunks to use, and reads the others with one statement for each form of the heads and
+// one for each sealed file.
+func (s *Reader) readChunks(ctx context.Context, selections []selection, use func(*foundChunk) error) error {
 	var statements [len(shardfile.Forms)]chunksStatement
 	var sealed sealedParts
 	f := &foundChunk{}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -121,6 +122,10 @@ func (c *sampleCollector) addChunks(
 	}
 	if err := c.reserve(stored.Samples); err != nil {
 		return err
+	}
+	if stored.Samples > freeSamples { // Such buffers are not reused, and growing them would copy them many times.
+		c.samples.Times = slices.Grow(c.samples.Times[:0], stored.Samples+chunk.SamplesMax)
+		c.samples.Values = slices.Grow(c.samples.Values[:0], stored.Samples+chunk.SamplesMax)
 	}
 	if err := c.decode(c.chunks, c.windows); err != nil {
 		return err

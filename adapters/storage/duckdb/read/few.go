@@ -69,7 +69,7 @@ func (s *Reader) readFew(ctx context.Context, w *lookup[cache.Chunks], what fewR
 	if len(what.gaps) == 0 {
 		return nil
 	}
-	bytesMax := min(smallBytesMax, s.cacheBytesMax/8)
+	bytesMax := s.firstBytesMax()
 	release, ok := s.cache.Reserve(bytesMax)
 	if !ok {
 		return nil

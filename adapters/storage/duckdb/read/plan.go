@@ -134,7 +134,8 @@ func (r *collector) useCache(ctx context.Context, selections []selection) (admis
 	if admit != admitFirst {
 		return admit, nil
 	}
-	return admit, r.reader.cacheFew(ctx, selections)
+	err := r.reader.cacheFew(ctx, selections)
+	return r.reader.admissionOf(selections), err // The read may have corrected the estimate.
 }
 
 // chooseRollup returns the rollup table whose buckets fit the query's windows, and their width; 0 if there is none.

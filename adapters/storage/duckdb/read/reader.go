@@ -63,7 +63,8 @@ type Reader struct {
 	cacheBytesMax int64
 	threads       int
 	batches       chan struct{} // one value for each workspace in use
-	cachedBytes   atomic.Int64  // see TakeCached
+	sizes         sampleSizes
+	cachedBytes   atomic.Int64 // see TakeCached
 	recentHits    atomic.Uint64
 }
 

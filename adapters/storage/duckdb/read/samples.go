@@ -99,6 +99,7 @@ func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver
 		p := &parts[i]
 		if p.admit == admitFirst {
 			p.others, small = small[:len(p.others)], small[len(p.others):]
+			p.admit = s.admissionOf(p.others) // The read may have corrected the estimate.
 		}
 		if err := to.newest(p.selector, p.newest); err != nil {
 			return err

@@ -1,0 +1,45 @@
+package duckdb_test
+
+import (
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+)
+
+// TestCacheAdmission repeats queries over days of random values, which take four times the typical size.
+func TestCacheAdmission(t *testing.T) {
+	const days, perDay, dayBytes = 12, 100_000, 1 << 20
+	n := newNode(t, duckdb.Options{CacheBytesMax: 12 * dayBytes})
+	s := start(t, n)
+	open(t, s, 0)
+	for day := range int64(days) {
+		appendNoise(t, s, "cpu", day, perDay)
+		cutAndFlush(t, s, uint64(day+1))
+	}
+	f := func(spec aggregate.QuerySpec, wantSamples uint64, wantCachedDays int64) {
+		t.Helper()
+		s.Forget()
+		spec.Metric = everything(t).Metric()
+		q, err := aggregate.NewQuery(spec)
+		must(t, err)
+		for range 3 {
+			table, err := s.Partials(t.Context(), []shard.ID{0}, q)
+			must(t, err)
+			if got := table.Groups[0].Cells[0].Partial.Count(); got != wantSamples {
+				t.Errorf("%d samples, want %d", got, wantSamples)
+			}
+		}
+		if bytes := s.ReclaimableBytes(); (bytes+dayBytes/2)/dayBytes != wantCachedDays {
+			t.Errorf("the cache has %d bytes, want those of %d days", bytes, wantCachedDays)
+		}
+	}
+	const day = shardfile.DayMicros
+	f(aggregate.QuerySpec{Range: between(t, 0, 3*day), Detail: aggregate.DetailSpread}, 3*perDay, 3)
+	// Rollups cover the days between the two partial hours.
+	f(aggregate.QuerySpec{Range: between(t, 2*day-1, 8*day-1)}, 6*perDay, 2)
+	// These would evict each other.
+	f(aggregate.QuerySpec{Detail: aggregate.DetailSpread}, days*perDay, 0)
+}
