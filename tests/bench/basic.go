@@ -15,7 +15,7 @@ import (
 const (
 	basicShape = "basic"
 	// basicSpan is how long each number of connections writes: first alone, and then beside readers.
-	basicSpan = 2 * time.Second
+	basicSpan = 3 * time.Second
 	// readInterval is the pause between two requests of a reader.
 	readInterval = 5 * time.Millisecond
 )

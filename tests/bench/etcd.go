@@ -75,13 +75,17 @@ func (s *system) startEtcd(ctx context.Context, binary string, peerURLs []string
 // etcdAPI is the basicAPI of etcd's JSON gateway, whose reads are linearizable too.
 type etcdAPI struct{}
 
+// withoutToken removes the nodes' token, which etcd rejects although it requires none.
+var withoutToken = []string{"Authorization", ""}
+
 func etcdKey(writer int) string {
 	return base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "cpu_usage/web-%d", writer))
 }
 
 func (etcdAPI) write(ctx context.Context, client *node.Client, writer int) error {
 	value := base64.StdEncoding.EncodeToString([]byte("75.5"))
-	return post(ctx, client, "/v3/kv/put", fmt.Sprintf(`{"key":%q,"value":%q}`, etcdKey(writer), value))
+	body := fmt.Sprintf(`{"key":%q,"value":%q}`, etcdKey(writer), value)
+	return post(ctx, client, "/v3/kv/put", body, withoutToken...)
 }
 
 func (e etcdAPI) latest(ctx context.Context, client *node.Client) error {
@@ -91,7 +95,8 @@ func (e etcdAPI) latest(ctx context.Context, client *node.Client) error {
 
 // count reads one key, since etcd cannot aggregate. The response has the revision, which starts at 1.
 func (etcdAPI) count(ctx context.Context, client *node.Client) (int64, error) {
-	response, err := client.Do(ctx, http.MethodPost, "/v3/kv/range", fmt.Sprintf(`{"key":%q}`, etcdKey(0)))
+	body := fmt.Sprintf(`{"key":%q}`, etcdKey(0))
+	response, err := client.Do(ctx, http.MethodPost, "/v3/kv/range", body, withoutToken...)
 	if err != nil {
 		return 0, err
 	}

@@ -86,6 +86,9 @@ func (c *Client) Do(ctx context.Context, method, path, body string, header ...st
 	for i := 0; i+1 < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
+	if req.Header.Get("Authorization") == "" {
+		req.Header.Del("Authorization")
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return Response{}, err
