@@ -70,7 +70,7 @@ func (h *Heartbeat) Run(ctx context.Context) error {
 			if err == nil {
 				next = now + heartbeatInterval
 			} else if ctx.Err() == nil {
-				h.c.Observer.TaskFailed("call the dead man's switch", err)
+				h.c.Observer.TaskFailed("send the heartbeat", err)
 			}
 		}
 		select {
