@@ -67,8 +67,11 @@ func (m *Manager) snapshot(ctx context.Context, id shard.ID) (outbound.ShardSnap
 	if err != nil {
 		return outbound.ShardSnapshot{}, fmt.Errorf("flush shard: %w", err)
 	}
-	m.raft.Durable(id, durable)
-	return m.c.Storage.MakeSnapshot(ctx, id)
+	made, err := m.c.Storage.MakeSnapshot(ctx, id)
+	if fault.KindOf(err) != fault.Corrupt { // Otherwise recover may need the entries that a truncation would drop.
+		m.raft.Durable(id, durable)
+	}
+	return made, err
 }
 
 func (s snapshots) makeMeta() (multiraft.Snapshot, error) {
