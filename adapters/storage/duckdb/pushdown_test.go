@@ -126,9 +126,9 @@ func TestRollupsReplaceSamples(t *testing.T) {
 
 // TestMediumSelectorIsReadOnce removes the chunks of a file after the first query. The second must not need them.
 func TestMediumSelectorIsReadOnce(t *testing.T) {
-	const hours = 96
+	const hours = 32 * 24 // too many samples for a batched statement
 	r := rand.New(rand.NewPCG(1, 5))
-	p := newPairOf(t, duckdb.Options{CacheBytesMax: 512 << 10})
+	p := newPairOf(t, duckdb.Options{CacheBytesMax: 32 << 20})
 	p.append(minutely(0, hours, r.Float64))
 	p.flush()
 	p.duck.Forget()
