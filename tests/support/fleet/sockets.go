@@ -35,9 +35,6 @@ const (
 	portTries = 1000
 )
 
-// dumpTries bounds the attempts to list sockets while others come and go.
-const dumpTries = 10
-
 // descriptorsOf returns what the open file descriptors of a process refer to.
 func descriptorsOf(pid int) (targets []string) {
 	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // The pattern is valid.
