@@ -15,30 +15,29 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 	readme := strings.ReplaceAll(read(t, "README.md"), ",", "")
 	page := strings.ReplaceAll(read(t, "docs/performance.md"), ",", "")
 	find := func(pattern string) []float64 { return findFigures(t, page, pattern) }
-	f := func(section, cpu string, memory []float64) {
+	expect := func(row string) {
 		t.Helper()
-		ours, _ := splitPairs(memory)
-		row := fmt.Sprintf("#%s) | %s | %s (%s MiB) |", section, cpu, ratioRange(memory), formatRange("%.0f", ours))
 		if !strings.Contains(readme, row) {
 			t.Errorf("README.md has no row that ends, apart from commas, in\n%s", row)
 		}
 	}
-
-	const typical = `\| (?:Kubernetes 30000|the same for two hours|mostly constant|a year by the hour)[^|]*\| `
-	f("typical-loads", ratioRange(find(typical+`# / #`)), find(typical+`.* # / # \|\n`))
-
-	const sizes = ` \| # / # \| # / # \| # / # \|`
-	f("many-series", ratioRange(find(`a known series CPU µs`+sizes)), find(`peak MiB`+sizes))
-
-	everyday := func(column string) []float64 {
-		of := func(system string) []float64 { return find(`\| 50 \| ` + system + column) }
-		return slices.Concat(of("one node"), of("VictoriaMetrics"), of("three nodes"), of("VictoriaMetrics"))
+	f := func(section, cpu string, memory []float64) {
+		t.Helper()
+		ours, _ := splitPairs(memory)
+		expect(fmt.Sprintf("#%s) | %s | %s (%s MiB) |", section, cpu, ratioRange(memory), formatRange("%.0f", ours)))
 	}
-	f("everyday-load", ratioRange(everyday(` \| #`)), everyday(` .* # \(`))
+
+	expect("#the-basic-api) | " + ratioRange(find(`\| (?:one|three) \| \d+ \| # / #`)) + " | |")
+	f("peak-throughput-and-query-latency", ratioRange(find(`a million samples settled \| # / #`)),
+		find(`during the load \| # / #`))
+
+	const typical = `\| (?:Kubernetes 30000|mostly constant|a year by the hour)[^|]*\| `
+	f("typical-loads", ratioRange(find(typical+`# / #`)), find(typical+`.* # / # \|\n`))
+	f("many-series", ratioRange(find(`a known series CPU µs \| # / #`)), find(`peak MiB \| # / #`))
 
 	month := find(`median; worst\*\* \| \*\*#; #`)
 	f("a-month-of-data", fmt.Sprintf("median %#.2g worst %#.2g", month[0], month[1]),
-		find(`# MiB for the PromQL queries.* VictoriaMetrics took # MiB`))
+		find(`The month's queries peak at # / # MiB`))
 }
 
 // findFigures returns the numbers of all matches of a pattern, in which # stands for a number.
