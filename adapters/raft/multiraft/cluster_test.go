@@ -59,6 +59,7 @@ type testCluster struct {
 
 	retentionBudget uint64
 	diskShort       bool
+	isDamaged       bool
 	failedDisks     []uint64
 	snapshotBytes   uint64
 	snapshots       map[string]snapshotOfMember
@@ -114,6 +115,7 @@ func (c *testCluster) start(m *member) {
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
 		RetentionBudget: func() uint64 { return c.retentionBudget },
 		DiskShort:       func() bool { return c.diskShort },
+		IsDamaged:       func() bool { return c.isDamaged },
 		DiskFailed:      func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
 	})
 	if err != nil {

@@ -28,6 +28,7 @@ const (
 type retention struct {
 	budget    func() uint64 // see ReplicaConfig.RetentionBudget
 	diskShort func() bool   // see ReplicaConfig.DiskShort
+	isDamaged func() bool   // see ReplicaConfig.IsDamaged
 	durable   uint64        // storage has everything up to here on disk
 	flushed   bool          // since the replica started
 	age       int           // ticks since the last check
@@ -122,8 +123,8 @@ func (r *Replica) retainedAfter(durable uint64) uint64 {
 			lowest = h.after
 		}
 	}
-	// Starting and winning an election must not drop entries: if the shard's files are damaged, recover needs them.
-	if r.role != raft.StateLeader || !r.retention.flushed {
+	// A start, an election or a repair must not drop entries: if the shard's files are damaged, recover needs them.
+	if r.role != raft.StateLeader || !r.retention.flushed || r.retention.isDamaged() {
 		trailing := min(durable-start, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
 		consider(hold{after: durable - trailing, entriesMax: trailing})
 	}

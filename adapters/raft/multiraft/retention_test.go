@@ -89,6 +89,21 @@ func TestAbsentVoterCatchesUpByLog(t *testing.T) {
 	}
 }
 
+func TestDamagedLeaderKeepsItsLastEntries(t *testing.T) {
+	c := newCluster(t, Limits{}, 1, 2, 3)
+	c.isDamaged = true
+	leader := c.leader()
+	before := leader.core.view.truncated.Index
+	c.writeAndFlush(1)
+	if got := leader.core.view.truncated.Index; got != before {
+		t.Errorf("after a flush the log is truncated at %d, want %d", got, before)
+	}
+	c.writeAndFlush(20)
+	if leader.core.view.truncated.Index == before {
+		t.Error("the log grows without a bound")
+	}
+}
+
 func TestElectionAfterAStartDropsNoEntries(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)
 	c.writeAndFlush(1)

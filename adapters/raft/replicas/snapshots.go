@@ -67,11 +67,8 @@ func (m *Manager) snapshot(ctx context.Context, id shard.ID) (outbound.ShardSnap
 	if err != nil {
 		return outbound.ShardSnapshot{}, fmt.Errorf("flush shard: %w", err)
 	}
-	made, err := m.c.Storage.MakeSnapshot(ctx, id)
-	if fault.KindOf(err) != fault.Corrupt { // Otherwise recover may need the entries that a truncation would drop.
-		m.raft.Durable(id, durable)
-	}
-	return made, err
+	m.raft.Durable(id, durable)
+	return m.c.Storage.MakeSnapshot(ctx, id)
 }
 
 func (s snapshots) makeMeta() (multiraft.Snapshot, error) {
