@@ -28,7 +28,7 @@ func (s *Reader) findLeads(ctx context.Context, sources []source) error {
 	return nil
 }
 
-// leadReceiver passes the series of one shard to take instead of retaining them.
+// leadReceiver passes the series of one shard to take instead of retaining them. It cannot be forked.
 type leadReceiver struct {
 	resultReceiver
 	take func(catalog.SeriesID, []rawdata.Column)

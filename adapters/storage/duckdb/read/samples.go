@@ -113,7 +113,7 @@ func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver
 
 // readShards passes the series of a part to the receiver in shard order. Large shards are read in parallel.
 func (s *Reader) readShards(ctx context.Context, p *samplesPart, to receiver) error {
-	workers := s.workers(estimateSamples(p.others), len(p.others))
+	workers := s.workers(p.samples, len(p.others))
 	receivers, joins := make([]receiver, workers), make([]func(), workers)
 	receivers[0] = to
 	for w := 1; w < workers; w++ {
@@ -199,6 +199,7 @@ type samplesPart struct {
 	memory   aggregate.MemoryBudget // of the query
 	newest   []rawdata.Series       // where the newest sample is enough
 	others   []selection            // ascending by shard; they may have no spans
+	samples  int64                  // estimated samples of others in the files; with 0 the receiver is not forked
 	isPiece  bool                   // part of a long read, which is not worth caching
 	admit    admission
 }
@@ -214,6 +215,7 @@ func partOf(q rawdata.Query, i int, sources []source) samplesPart {
 		p.newest = append(p.newest, sources[k].view.Newest()...)
 		p.others = sources[k].appendSelections(p.others, sources[k].view.Selected())
 	}
+	p.samples = estimateSamples(p.others)
 	p.isPiece = len(selector.Keys) > 0
 	return p
 }
