@@ -6,6 +6,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // TestParallelReadsMatchSerial compares one reading goroutine with several, on enough samples for parallel reads: in
@@ -48,6 +49,30 @@ func TestParallelReadsMatchSerial(t *testing.T) {
 		for i, table := range runQuery(options) {
 			sameResults(t, specs[i/2], table, want[i])
 		}
+	}
+}
+
+// TestLargeSearchBeforeRangeWithPendingDeletion searches enough samples for a parallel read. The deletion, which is not
+// flushed, splits the shard's series into two selections.
+func TestLargeSearchBeforeRangeWithPendingDeletion(t *testing.T) {
+	const hosts, samples = 10, 400_000
+	s := start(t, newNode(t, duckdb.Options{Threads: 4, CacheBytesMax: -1}))
+	open(t, s, 0)
+	fill(t, s, 0, hosts, samples, 1)
+	inside := columns(hosts, hosts, 3)
+	must(t, s.Append(t.Context(), 0, inside))
+	_, err := s.Delete(t.Context(), 0, outbound.Deletion{
+		Metric: everything(t).Metric(), Keys: inside.Keys[:1], Range: between(t, 0, 1_001_000_000),
+	})
+	must(t, err)
+
+	table, err := s.Partials(t.Context(), []shard.ID{0}, query(t, aggregate.QuerySpec{
+		Range:  between(t, inside.Timestamps[0], inside.Timestamps[hosts-1]+1),
+		Detail: aggregate.DetailSteps | aggregate.DetailLead,
+	}))
+	must(t, err)
+	if got := table.Groups[0].Cells[0].Partial.Details().Steps.Increase.High; got != 2*hosts {
+		t.Errorf("the increase is %v, want %d: each series rises from 1 to 3", got, 2*hosts)
 	}
 }
 
