@@ -30,7 +30,7 @@ func (c Caller) Enter() (leave func(), err error) {
 	defer u.Unlock()
 	if u.requests >= c.requestsMax {
 		return nil, fault.Newf(fault.Exhausted, "token_requests",
-			"the token %s may have %d requests at once; wait for a response before sending the next",
+			"the token %s is at its limit of concurrent requests (%d); wait for a response before sending the next",
 			c.name, c.requestsMax).
 			WithDetail("limit", c.requestsMax).WithRetryAfter(requestsRetryAfter)
 	}

@@ -282,18 +282,21 @@ func TokenEnds(now time.Time, ends []TokenEnd) string {
 	if len(ends) == 0 {
 		return ""
 	}
-	lines := make([]string, len(ends))
-	for i, e := range ends {
-		lines[i] = strconv.Itoa(e.Line)
-	}
 	first := ends[0].At.UTC().Format(time.DateOnly)
 	when := "ends on " + first + ", then its clients are rejected"
 	if ends[0].At.Before(now) {
 		when = "ended on " + first + ", so its clients are rejected"
 	}
-	return fmt.Sprintf("the token in line %d of TOKENS_FILE %s; write a later day or another token, "+
-		"or remove the line (this concerns the lines %s)",
-		ends[0].Line, when, strings.Join(lines, ", "))
+	problem := fmt.Sprintf("the token in line %d of TOKENS_FILE %s; write a later day or another token, "+
+		"or remove the line", ends[0].Line, when)
+	if len(ends) == 1 {
+		return problem
+	}
+	lines := make([]string, len(ends))
+	for i, e := range ends {
+		lines[i] = strconv.Itoa(e.Line)
+	}
+	return problem + " (this concerns lines " + strings.Join(lines, ", ") + ")"
 }
 
 // NotificationsFail checks the last response of each receiver of notifications; nil means accepted.

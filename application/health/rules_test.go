@@ -83,6 +83,7 @@ func TestRules(t *testing.T) {
 	f(TokenEnds(now, nil), none)
 	f(TokenEnds(now, []TokenEnd{{4, now.Add(time.Hour)}, {2, now.Add(24 * time.Hour)}}),
 		"line 4 of TOKENS_FILE ends on 2026-03-01")
+	f(TokenEnds(now, []TokenEnd{{4, now}, {2, now}}), "lines 4, 2")
 	f(TokenEnds(now, []TokenEnd{{4, now.Add(-time.Hour)}}), "ended on 2026-03-01, so its clients are rejected")
 }
 
