@@ -50,7 +50,8 @@ func TestConfigurationIsDocumented(t *testing.T) {
 	for _, o := range options {
 		t.Errorf("%s belongs to no topic", o.Name)
 	}
-	b.WriteString("\n## Limits\n")
+	b.WriteString("\n## Limits\n\nThe statuses and codes are those of the native API. " +
+		"Other endpoints [use their clients' error formats](api.md#errors-and-timeouts).\n")
 	titles := map[int]string{0: "Writes and stored objects", len(writeLimits): "Queries and connections"}
 	for i, l := range Limits() {
 		if title := titles[i]; title != "" {
