@@ -1,7 +1,5 @@
 # What .ci/run and .ci/long share.
 export CI=true # a test whose program is missing fails, and is not skipped
-GOFLAGS="$(go env GOFLAGS) -gcflags=all=-dwarf=false" # no step reads debug information
-export GOFLAGS
 
 results=()
 failures=0
