@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // The statements take the file as $1. DuckDB skips the row groups outside a range of row numbers, and keeps the order
@@ -160,7 +161,10 @@ func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(
 			return all, len(all) * rollupBytes, err
 		})
 		return err
-	}, func(t *target, lo, hi int) error { return use(t, loaded[lo:hi]) })
+	}, func(t *target, lo, hi int) error {
+		workload.Yield(workload.PerSeries + hi - lo)
+		return use(t, loaded[lo:hi])
+	})
 }
 
 func samplesOf(t *target) rows { return t.samples }
@@ -182,6 +186,7 @@ func (r *reader) samplesInSpans(
 	defer batches.close()
 	load := func(batch rows) error { return batches.load(ctx, batch) }
 	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
+		workload.Yield(workload.PerSeries + hi - lo)
 		loaded, err := batches.slice(lo, hi)
 		if err != nil {
 			return err

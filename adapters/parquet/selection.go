@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -144,6 +145,7 @@ func (s *selection) appendTargets(targets []target, pieces []piece) ([]target, e
 		if !s.mayMatch(&pieces[i]) {
 			continue
 		}
+		workload.Yield(workload.PerSeries)
 		t, err := s.target(&pieces[i])
 		if err != nil {
 			return nil, err

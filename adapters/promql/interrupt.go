@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // The engine checks its context between the series of a range function, but not between the steps of one series. With
@@ -26,6 +28,27 @@ func init() {
 		if isRangeFunction(f) {
 			promql.FunctionCalls[name] = interruptible(promql.FunctionCalls[name])
 		}
+		if call := promql.FunctionCalls[name]; call != nil { // The engine evaluates some functions itself.
+			promql.FunctionCalls[name] = yielding(call)
+		}
+	}
+}
+
+// yielding returns a function that accounts for its input at each step. Iterators and functions are the only places
+// in the engine's loops at which it calls this package.
+func yielding(call promql.FunctionCall) promql.FunctionCall {
+	return func(
+		vectors []promql.Vector, in promql.Matrix, args parser.Expressions, enh *promql.EvalNodeHelper,
+	) (promql.Vector, annotations.Annotations) {
+		work := 0
+		for i := range in {
+			work += len(in[i].Floats) + len(in[i].Histograms)
+		}
+		for _, v := range vectors {
+			work += len(v) * workload.PerMatch
+		}
+		workload.Yield(work)
+		return call(vectors, in, args, enh)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // series implements storage.Series.
@@ -111,6 +112,7 @@ func (it *iterator) fill() bool {
 
 // continueWith continues with columns, and then with the rest. An error ends the iterator.
 func (it *iterator) continueWith(columns []rawdata.Column, rest *pages, err error) {
+	workload.Yield(workload.PerSeries + rawdata.LenOf(columns))
 	it.ahead.Reset(columns)
 	it.hasAhead = err == nil && it.ahead.Next()
 	it.pages = rest

@@ -1,5 +1,7 @@
 package response
 
+import "github.com/raftmetrics/raftmetrics/ports/workload"
+
 // Encoder buffers a response body and sends it in pieces. After an error it sends nothing more.
 type Encoder struct {
 	Buf   []byte // not sent yet
@@ -20,6 +22,7 @@ func NewEncoder(b []byte, piece int, send func(piece []byte) error) *Encoder {
 // encoding.
 func (t *Encoder) FlushIfFull() bool {
 	if len(t.Buf) >= t.piece && t.Err == nil {
+		workload.Yield(len(t.Buf))
 		t.Err = t.send(t.Buf)
 		t.Buf, t.sent = t.Buf[:0], true
 	}

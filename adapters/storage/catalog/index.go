@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -301,6 +302,7 @@ func (x *keyIndex) matching(ctx context.Context, covers int, matchers metric.Mat
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
+		workload.Yield(workload.PerMatch)
 		switch matches := matchers.MatchValue(i, x.tagValue(tag), true); {
 		case matches && !unset:
 			s.add(x.at(n))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // List is the immutable list of a shard's series as of one moment. It can be read while the catalog grows. The zero
@@ -98,6 +99,7 @@ func (l List) AppendMatching(
 		if ctx.Err() != nil { // a pattern may take a millisecond
 			return nil, context.Cause(ctx)
 		}
+		workload.Yield(workload.PerMatch)
 		set = l.content.series.At(uint32(id)).set
 		if matchers.MatchFunc(valueOf) {
 			matched = append(matched, id)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -30,6 +31,7 @@ type adder struct {
 
 // series adds the samples of one series. It sorts and resolves them only if that matters.
 func (a *adder) series(parts []part) error {
+	workload.Yield(workload.PerSeries)
 	fold, err := a.view.Fold(a.builder, parts[0].series, &a.parts)
 	if err != nil {
 		return err
@@ -68,6 +70,7 @@ func (a *adder) points(fold *aggregate.Fold, points []Point) error {
 		if err := fold.AddAll(times[:n], values[:n]); err != nil {
 			return err
 		}
+		workload.Yield(len(piece))
 		a.unchecked += len(piece)
 		if a.unchecked >= pointsPerCheck {
 			a.unchecked = 0

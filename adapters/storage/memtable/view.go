@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // View is a table's content for one query, as of one moment: later changes of the table do not affect it. It keeps
@@ -346,7 +347,9 @@ func (v *View) resolve(w *seriesBuffer, parts []part) ([]Point, []Effect) {
 	for _, p := range parts {
 		w.add(p.column, v.from, v.to, tombstonesFrom(v.dead, p.last))
 	}
-	return w.resolve(false)
+	points, effects := w.resolve(false)
+	workload.Yield(len(points))
+	return points, effects
 }
 
 // AddTo adds the view's samples to b, a builder for the same query, and marks the metric as known. It returns the cause

@@ -9,6 +9,8 @@ import (
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // Stream is Query for results of any size: DuckDB produces rows as use consumes them, so the result is never in memory
@@ -69,5 +71,7 @@ func (c *Conn) next(ctx context.Context, result *mapping.Result, use func(DataCh
 	if err != nil {
 		return false, err
 	}
-	return true, use(DataChunk{chunk: chunk, rows: int(mapping.DataChunkGetSize(chunk))})
+	rows := int(mapping.DataChunkGetSize(chunk))
+	workload.Yield(rows)
+	return true, use(DataChunk{chunk: chunk, rows: rows})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // sampleCollector passes the series of one selector to a receiver, with their samples from files and memory. It is for
@@ -114,6 +115,7 @@ func (c *sampleCollector) addChunks(
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	workload.Yield(workload.PerSeries)
 	if c.to.defers(stored.Samples) {
 		if recent, _ := p.view.Points(id, &c.points); len(recent) > 0 {
 			stored.Add(rawdata.Summary{Samples: len(recent), First: recent[0].At, Last: recent[len(recent)-1].At})

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // collector adds the samples of shards to the result of one attempt. Recent samples come from memory (memtable.View).
@@ -264,6 +265,7 @@ func (r *collector) scanSelectionHours(p *selection, blocks []*cache.Block[cache
 			if hours == nil || len(*hours) == 0 {
 				continue
 			}
+			workload.Yield(len(*hours))
 			if fold == nil {
 				var err error
 				if fold, err = p.view.Fold(r.builder, id, &parts); err != nil {

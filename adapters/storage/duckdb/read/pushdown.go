@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // Pushdown evaluates range functions on shards, which must be sorted. Each goroutine decodes one series at a time. It
@@ -50,7 +51,11 @@ func (w *pushdownReceiver) series(
 ) error {
 	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
 	delete(w.rollups, id)
-	return w.add(part, series, func() error { return context.Cause(ctx) })
+	workload.Yield(w.query.Steps())
+	return w.add(part, series, func() error {
+		workload.Yield(workload.Turn)
+		return context.Cause(ctx)
+	})
 }
 
 var pushdownScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}

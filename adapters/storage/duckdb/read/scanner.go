@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // stepMax is the number of the memtable's samples that are added at once. They fit into the L1 cache.
@@ -81,6 +82,7 @@ func (s *scanner) addSeries(ctx context.Context, p *selection, id catalog.Series
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	workload.Yield(workload.PerSeries)
 	s.begin(p, id)
 	if err := s.addHours(p.spans); err != nil {
 		return err
@@ -116,6 +118,7 @@ func (s *scanner) addHours(spans metric.Intervals) error {
 		if hours == nil {
 			continue
 		}
+		workload.Yield(len(*hours))
 		for i := range *hours {
 			if err := s.addHour(&(*hours)[i], spans); err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // Form is the storage layout of a run's samples. Readers get Chunks in either form.
@@ -65,6 +66,7 @@ func (p *Chunk) SetData(data []byte) error {
 
 // Samples returns the samples in the chunk's span, in the memory of scratch.
 func (p *Chunk) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
+	workload.Yield(p.Count)
 	if err := scratch.Decode(p.Data); err != nil {
 		return chunk.Samples{}, fmt.Errorf("row %d: %w", p.Row, err)
 	}
@@ -73,6 +75,7 @@ func (p *Chunk) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
 
 // appendTo appends the samples in the chunk's span. It may skip samples between windows.
 func (p *Chunk) appendTo(samples *chunk.Samples, windows rawdata.Windows) error {
+	workload.Yield(p.Count)
 	n := samples.Len()
 	if err := samples.AppendChunk(p.Data, windows); err != nil {
 		return fmt.Errorf("row %d: %w", p.Row, err)
