@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,12 +11,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 var _ outbound.Reader = (*Local)(nil)
 
 // ComputingMax bounds the concurrent reads of each workload.Class on this node's storage, and so their memory. Further
-// reads wait within their deadline.
+// reads wait within their deadline. The latest value of few series does not count.
 const ComputingMax = 16
 
 // Local reads the replicas on this node. It is safe for concurrent use and owns no goroutine.
@@ -39,11 +41,22 @@ func (l *Local) Read(ctx context.Context, target reads.Target, op reads.Op) (res
 		return nil, err
 	}
 	defer release()
-	err = l.run(ctx, target.Read, func() (err error) {
-		result, err = l.compute(ctx, target.Shards, op)
-		return err
-	})
-	return result, err
+	if err := l.await(ctx, target.Read); err != nil {
+		return nil, err
+	}
+	if _, isLatest := op.(reads.Latest); isLatest {
+		result, err = l.run(workload.WithoutSlot(ctx), target.Read, op)
+		if !errors.Is(err, workload.ErrNeedsSlot) {
+			return result, err
+		}
+	}
+	select {
+	case l.computing.of(ctx) <- struct{}{}:
+		defer func() { <-l.computing.of(ctx) }()
+	case <-ctx.Done():
+		return nil, classify(ctx, fmt.Errorf("wait for other queries: %w", context.Cause(ctx)))
+	}
+	return l.run(ctx, target.Read, op)
 }
 
 func (l *Local) compute(ctx context.Context, shards []shard.ID, op reads.Op) (reads.Result, error) {
@@ -79,9 +92,8 @@ func (l *Local) CatchUp(ctx context.Context) {
 	_ = l.replicas.Fence(ctx, shards) // the others stay as they are
 }
 
-// run calls compute once the replicas are as fresh as required and a slot is free. Freshness is checked last, because
-// replicas may fall behind while the read waits.
-func (l *Local) run(ctx context.Context, read consistency.Read, compute func() error) error {
+// await returns once the replicas have applied the writes that a linearizable read must see.
+func (l *Local) await(ctx context.Context, read consistency.Read) error {
 	if err := l.hosts(read.Shards); err != nil {
 		return err
 	}
@@ -90,20 +102,21 @@ func (l *Local) run(ctx context.Context, read consistency.Read, compute func() e
 			return classify(ctx, fmt.Errorf("wait for acknowledged writes: %w", err))
 		}
 	}
-	select {
-	case l.computing.of(ctx) <- struct{}{}:
-		defer func() { <-l.computing.of(ctx) }()
-	case <-ctx.Done():
-		return classify(ctx, fmt.Errorf("wait for other queries: %w", context.Cause(ctx)))
-	}
+	return nil
+}
+
+// run computes a read if the replicas are as fresh as required. That is checked only now, because they may fall behind
+// while the read waits for a slot.
+func (l *Local) run(ctx context.Context, read consistency.Read, op reads.Op) (reads.Result, error) {
 	l.refresh(ctx, read)
 	if err := l.fresh(read); err != nil {
-		return err
+		return nil, err
 	}
-	if err := compute(); err != nil {
-		return classify(ctx, fmt.Errorf("read samples: %w", err))
+	result, err := l.compute(ctx, read.Shards, op)
+	if err != nil {
+		return nil, classify(ctx, fmt.Errorf("read samples: %w", err))
 	}
-	return l.complete(read)
+	return result, l.complete(read)
 }
 
 // complete returns an error if a replica has dropped days that the read needs. It is called after the read, which may

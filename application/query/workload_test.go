@@ -9,6 +9,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/query"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -37,6 +38,9 @@ func TestRulesDoNotQueueBehindClients(t *testing.T) {
 		r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
 		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 			func(ctx context.Context, _ []shard.ID, _ metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
+				if err := workload.RequireSlot(ctx); err != nil {
+					return metric.Sample{}, false, err
+				}
 				if workload.Of(ctx) == workload.Clients {
 					<-t.Context().Done()
 				}
@@ -49,6 +53,47 @@ func TestRulesDoNotQueueBehindClients(t *testing.T) {
 		synctest.Wait()
 		if _, err := r.For(workload.Rules).Latest(t.Context(), request); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestOnlyALongSearchForTheLatestValueWaitsForASlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
+		endPanels := make(chan struct{})
+		r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).Times(query.ComputingMax).DoAndReturn(
+			func(context.Context, []shard.ID, aggregate.Query) (aggregate.Table, error) {
+				<-endPanels
+				return tableOf(1), nil
+			})
+		for range query.ComputingMax {
+			go func() { _, _ = r.aggregate(t.Context(), linearizable) }()
+		}
+		synctest.Wait()
+
+		request := inbound.LatestRequest{Metric: cpu(t)}
+		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Return(metric.Sample{}, true, nil)
+		if _, err := r.Latest(t.Context(), request); err != nil {
+			t.Errorf("a brief search: %v", err)
+		}
+
+		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
+			func(ctx context.Context, _ []shard.ID, _ metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
+				return metric.Sample{}, true, workload.RequireSlot(ctx)
+			})
+		done := make(chan error, 1)
+		go func() {
+			_, err := r.Latest(t.Context(), request)
+			done <- err
+		}()
+		synctest.Wait()
+		if len(done) > 0 {
+			t.Error("a long search has not waited for a slot")
+		}
+		close(endPanels)
+		if err := <-done; err != nil {
+			t.Errorf("a long search: %v", err)
 		}
 	})
 }

@@ -259,6 +259,11 @@ func (m Matchers) IsLong() bool {
 	})
 }
 
+// HasPattern reports whether a matcher needs a regular expression.
+func (m Matchers) HasPattern() bool {
+	return slices.ContainsFunc(m.list, func(c compiled) bool { return c.pattern != nil })
+}
+
 // IsZero reports whether m selects every series.
 func (m Matchers) IsZero() bool { return len(m.list) == 0 }
 

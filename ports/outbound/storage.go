@@ -259,7 +259,8 @@ type ShardReader interface {
 	// memory.
 	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
 	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
-	// are decided as in inbound.Queries.
+	// are decided as in inbound.Queries. Before it searches many series or reads a file, it returns the error of
+	// workload.RequireSlot, if any.
 	Latest(
 		ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
 	) (metric.Sample, bool, error)

@@ -84,6 +84,20 @@ func (x *Index) Select(
 	return matched, err
 }
 
+// Candidates returns how many of ids, which must be all series of the metric, remain to be matched once the index has
+// applied the most selective of the matchers that list values.
+func (x *Index) Candidates(ids []SeriesID, matchers metric.Matchers) int {
+	b := x.builtIndex.Load()
+	if b == nil {
+		return len(ids)
+	}
+	few, found := b.mostSelective(matchers.List())
+	if !found {
+		return len(ids)
+	}
+	return len(few) + len(x.unindexed(b, ids))
+}
+
 func (b *builtIndex) has(id SeriesID) bool {
 	_, found := slices.BinarySearch(b.ids, id)
 	return found

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // tied is one of the samples with the newest time.
@@ -33,6 +34,11 @@ const beforeAll = metric.TimestampMin - 1
 // newest returns the newest finite sample among the newest ones of the metric's selected series. Freeze and Drop do not
 // change it.
 func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.Matchers) (newestFound, error) {
+	if !t.hasFewCandidates(name, matchers) {
+		if err := workload.RequireSlot(ctx); err != nil {
+			return newestFound{}, err
+		}
+	}
 	var read *evictedState // from which evicted was found
 	var evicted newestFound
 	for range evictedAttemptsMax {
@@ -55,12 +61,38 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 			n.add(evicted)
 			return n, nil
 		}
+		if err := workload.RequireSlot(ctx); err != nil {
+			return newestFound{}, err
+		}
 		read = state
 		if evicted, err = t.newestEvicted(ctx, state, matchers, n.least()); err != nil {
 			return newestFound{}, err
 		}
 	}
 	return newestFound{}, errEvicting
+}
+
+// Finding the newest sample among so many series of a shard is brief. A pattern may take a millisecond for each.
+const (
+	briefSeriesMax  = 1024
+	briefPatternMax = 32
+)
+
+// hasFewCandidates reports whether selecting the series of a metric looks at only few of them.
+func (t *Table) hasFewCandidates(name metric.Metric, matchers metric.Matchers) bool {
+	most := briefSeriesMax
+	if matchers.HasPattern() {
+		most = briefPatternMax
+	}
+	t.mu.RLock()
+	id, series, _ := t.mu.catalog.Metric(name)
+	if len(series) <= most {
+		t.mu.RUnlock()
+		return true
+	}
+	index := t.mu.catalog.Index(id)
+	t.mu.RUnlock()
+	return index.Candidates(series, matchers) <= most
 }
 
 // least returns the time before which no sample can be the newest.
@@ -170,6 +202,9 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 	}
 	if all.ended == beforeAll || all.found && all.sample.Timestamp() > all.ended {
 		return all.sample, all.found, nil
+	}
+	if err := workload.RequireSlot(ctx); err != nil {
+		return metric.Sample{}, false, err
 	}
 	return all.searchBack(ctx, shards, samples, aggregate.QuerySpec{Metric: name, Matchers: matchers})
 }

@@ -2,6 +2,7 @@ package memtable_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // watched is a context that calls a function at every check. Matching checks it before each value.
@@ -83,6 +85,47 @@ func TestIndexesAreBuiltBetweenQueries(t *testing.T) {
 		}
 		table.BuildIndexes(t.Context())
 	}
+}
+
+func TestOnlyALongSearchForTheLatestValueNeedsASlot(t *testing.T) {
+	table := memtable.New(0, 0)
+	for i := range 2000 {
+		mustAppend(t, table, one(fmt.Sprintf(`many{host="%d",job="node"}`, i), memtable.Point{At: 1, Value: 1}))
+	}
+	mustAppend(t, table, one(`few{host="7"}`, memtable.Point{At: 1, Value: 1}))
+	mustAppend(t, table, one(`stale{host="7"}`, memtable.Point{At: 1, Value: metric.StaleMarker}))
+	open := func(shard.ID) (*memtable.Table, error) { return table, nil }
+	f := func(name string, want error, list ...metric.Matcher) {
+		t.Helper()
+		matchers, err := metric.NewSelection(list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx := workload.WithoutSlot(t.Context())
+		_, found, err := memtable.LatestOf(ctx, []shard.ID{0}, open, nil, mustName(t, name), matchers)
+		if !errors.Is(err, want) || found != (want == nil) {
+			t.Errorf("%s%v: found=%v, %v, want %v", name, list, found, err, want)
+		}
+	}
+	host := metric.Matcher{Key: "host", Op: metric.MatchAnyOf, Values: []string{"7"}}
+	job := metric.Matcher{Key: "job", Op: metric.MatchAnyOf, Values: []string{"node"}}
+	pattern := metric.Matcher{Key: "host", Op: metric.MatchPattern, Values: []string{"7.*"}}
+	f("few", nil)
+	f("few", nil, pattern)
+	f("stale", workload.ErrNeedsSlot)
+	f("many", workload.ErrNeedsSlot, host) // There is no index yet.
+
+	matchers, err := metric.NewSelection([]metric.Matcher{host})
+	if err != nil {
+		t.Fatal(err)
+	}
+	viewOf(t, table, mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "many"), Matchers: matchers}))
+	table.BuildIndexes(t.Context())
+	f("many", nil, host)
+	f("many", nil, host, job)
+	f("many", workload.ErrNeedsSlot)
+	f("many", workload.ErrNeedsSlot, job)
+	f("many", workload.ErrNeedsSlot, pattern)
 }
 
 // TestValuesFromTheIndex lists the values of a tag before and after its index is built, and with newer series.
