@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // Recent is an immutable copy of the newest chunks of a file: all that have samples at or after From, as of a version.
@@ -54,7 +55,7 @@ func (r *Recent) With(
 	next := *r
 	read, _ := segmentBuilders.Get().(*segmentBuilder)
 	defer segmentBuilders.Put(read)
-	*read = segmentBuilder{times: metric.NoTime, chunks: read.chunks[:0], refs: read.refs[:0]}
+	*read = segmentBuilder{times: metric.NoTime, pages: read.pages[:0], refs: read.refs[:0]}
 	err := source.Each(ctx, func(p *shardfile.Chunk) error {
 		if p.To < r.From {
 			return nil
@@ -78,28 +79,48 @@ func (r *Recent) With(
 
 // segmentBuilder holds chunks in the segment format, in the order in which they were read.
 type segmentBuilder struct {
-	times  metric.Interval
-	chunks []byte
-	refs   []chunkRef
+	times metric.Interval
+	// pages have the chunks. One growing slice would be copied in one piece, which Go cannot preempt: the next garbage
+	// collection would stop all goroutines until that is done.
+	pages [][]byte
+	bytes int // of all pages
+	refs  []chunkRef
 }
 
-// segmentBuilders lets the shards of a starting node share their buffers, which are larger than the segments.
+const pageBytes = 64 << 10
+
+// segmentBuilders lets the shards of a starting node share their buffers, which are as large as the segments.
 var segmentBuilders = sync.Pool{New: func() any { return new(segmentBuilder) }}
 
-// chunkRef identifies a chunk and locates it in segmentBuilder.chunks.
+// chunkRef identifies a chunk and locates it in segmentBuilder.pages.
 type chunkRef struct {
-	of         shardfile.Place
-	gen, row   int64
-	begin, end uint32
+	of               shardfile.Place
+	gen, row         int64
+	page, begin, end uint32
 }
 
 func (g *segmentBuilder) add(p *shardfile.Chunk) {
-	begin := len(g.chunks)
-	g.chunks = binary.LittleEndian.AppendUint64(reserve(g.chunks, chunkBytes+len(p.Data)),
-		uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
-	g.times, g.chunks = g.times.Hull(p.Interval), chunk.AppendTo(binary.AppendUvarint(g.chunks, uint64(p.Gen)), p.Data)
+	n := g.pageFor(chunkBytes + len(p.Data))
+	begin := len(g.pages[n])
+	page := binary.LittleEndian.AppendUint64(g.pages[n], uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
+	page = chunk.AppendTo(binary.AppendUvarint(page, uint64(p.Gen)), p.Data)
+	g.pages[n] = page
+	g.bytes += len(page) - begin
+	g.times = g.times.Hull(p.Interval)
 	g.refs = append(reserve(g.refs, 1),
-		chunkRef{of: p.Of, gen: p.Gen, row: p.Row, begin: uint32(begin), end: uint32(len(g.chunks))})
+		chunkRef{of: p.Of, gen: p.Gen, row: p.Row, page: uint32(n), begin: uint32(begin), end: uint32(len(page))})
+}
+
+// pageFor returns the number of the page to which so many bytes are appended.
+func (g *segmentBuilder) pageFor(bytes int) int {
+	n := len(g.pages)
+	if n > 0 && len(g.pages[n-1])+bytes <= pageBytes {
+		return n - 1
+	}
+	workload.Yield(workload.Turn)
+	g.pages = slices.Grow(g.pages, 1)[:n+1]
+	g.pages[n] = slices.Grow(g.pages[n][:0], pageBytes) // An earlier segment may have left it.
+	return n
 }
 
 // reserve returns s with capacity for n more items. It doubles the capacity, whereas append would produce four times
@@ -123,12 +144,13 @@ func (g *segmentBuilder) segment() *segment {
 		}
 	}
 	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0,
-		series+1), chunks: make([]byte, 0, len(g.chunks))}
+		series+1), chunks: make([]byte, 0, g.bytes)}
 	for i, p := range g.refs {
 		if isFirst(i) {
 			s.series, s.offsets = append(s.series, p.of), append(s.offsets, uint32(len(s.chunks)))
 		}
-		s.chunks = append(s.chunks, g.chunks[p.begin:p.end]...)
+		workload.Yield(workload.PerSeries) // Nearly all time of this loop is in copies, which Go cannot preempt.
+		s.chunks = append(s.chunks, g.pages[p.page][p.begin:p.end]...)
 	}
 	s.offsets = append(s.offsets, uint32(len(s.chunks)))
 	return s

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // writeSamples appends the samples of generations, except the unchanged ones (see eraseFor), as one run per window. It
@@ -69,8 +70,7 @@ type windowSplitter struct {
 // deferredWindow buffers the samples of a window that is written later.
 type deferredWindow struct {
 	series []catalog.SeriesID
-	counts []int
-	points []memtable.Point
+	points [][]memtable.Point // by series, since Go cannot preempt the copying of one large slice that grows
 }
 
 func newWindowSplitter(w *runWriter, list catalog.List, l layout) *windowSplitter {
@@ -165,7 +165,9 @@ func (o *windowSplitter) buffer(in Window, id catalog.SeriesID, points []memtabl
 		w = &deferredWindow{}
 		o.deferred[in] = w
 	}
-	w.series, w.counts, w.points = append(w.series, id), append(w.counts, len(points)), append(w.points, points...)
+	workload.Yield(len(points))
+	w.series = append(w.series, id)
+	w.points = append(w.points, slices.Clone(points))
 }
 
 // finish writes the deferred windows.
@@ -179,10 +181,9 @@ func (o *windowSplitter) finish() error {
 			return err
 		}
 		for i, id := range w.series {
-			if err := o.write(id, w.points[:w.counts[i]]); err != nil {
+			if err := o.write(id, w.points[i]); err != nil {
 				return err
 			}
-			w.points = w.points[w.counts[i]:]
 		}
 	}
 	return nil
