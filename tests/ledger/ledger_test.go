@@ -215,7 +215,8 @@ func TestMoveKeepsOtherEvents(t *testing.T) {
 			t.Errorf("%s %s: exit code %d and %v, want %d and %v\n%s", rows, flags, code, got, wantCode, want, stderr)
 		}
 	}
-	for name, row := range map[string]string{"shops": "1001,south,70", "refund": "1001,refund,-50"} {
+	for _, second := range [][2]string{{"refund", "1001,refund,-50"}, {"shops", "1001,south,70"}} {
+		name, row := second[0], second[1]
 		f(name, "1001,north,50", "", 0, 1, 50)
 		for _, flags := range []string{"", "--move", "--move --replace"} {
 			f(name, row, flags, 2, 1, 50)

@@ -37,6 +37,8 @@ type shop struct {
 	client  *node.Client
 	folder  string
 	stdout  bytes.Buffer // of the last command
+
+	transcript strings.Builder // of all commands
 }
 
 func newShop(t *testing.T, environment ...string) *shop {
@@ -49,6 +51,7 @@ func newShop(t *testing.T, environment ...string) *shop {
 	t.Cleanup(p.Kill)
 	s := &shop{t: t, process: p, client: p.NewClient(1), folder: t.TempDir()}
 	t.Cleanup(s.client.Close)
+	t.Cleanup(s.compareTranscript)
 	return s
 }
 
@@ -66,6 +69,7 @@ func (s *shop) save(name, content string) string {
 func (s *shop) run(args ...string) (code int, stderr string) {
 	var messages bytes.Buffer
 	s.stdout.Reset()
+	defer func() { s.record(args, code, stderr) }()
 	if *external {
 		cmd := exec.CommandContext(s.t.Context(), nodetest.Binary(), args...)
 		cmd.Env = []string{"RAFTMETRICS_SERVER=" + s.process.URL, "AUTH_TOKEN=" + node.Token}
