@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -19,7 +19,7 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 	if f.report.Stored() > 0 && !f.options.dryRun { // Another reading would store those rows again.
 		return err
 	}
-	if d, is := errors.AsType[*samplefile.DoubtError](err); is {
+	if d, is := errors.AsType[*guess.DoubtError](err); is {
 		return fmt.Errorf("%w%s", err, f.advice(f.settle(ctx, d.Choices), f.args))
 	}
 	d, is := errors.AsType[*inbound.DoublingError](err)
@@ -34,8 +34,8 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 			"a second file"
 		if len(f.roles.Times) > 0 && f.options.file.ID != "" && f.isUnused(ctx, f.inputRegion()) {
 			items := f.withTags("if the rows are items that all count", f.roles.Tags)
-			items.Flags = append(items.Flags, samplefile.Flag{Name: "id"}, samplefile.Flag{Name: "replace"})
-			advice = f.advice([]samplefile.Choice{items}, f.args)
+			items.Flags = append(items.Flags, guess.Flag{Name: "id"}, guess.Flag{Name: "replace"})
+			advice = f.advice([]guess.Choice{items}, f.args)
 		}
 	case d.Doubling == inbound.OtherTags:
 		problem = fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
@@ -68,8 +68,8 @@ func differences(m inbound.Matches) string {
 	return " with other values of " + strings.Join(m.Tags, ", ")
 }
 
-func moveChoice(meaning string) samplefile.Choice {
-	return samplefile.NewChoice(meaning+" (--move deletes the stored copies)", "move", "true")
+func moveChoice(meaning string) guess.Choice {
+	return guess.NewChoice(meaning+" (--move deletes the stored copies)", "move", "true")
 }
 
 // oneByOne returns the commands with which each file moves the events of those before it, unless the values differ.
@@ -78,7 +78,7 @@ func (f *fileRows) oneByOne(m inbound.Matches) string {
 		return ""
 	}
 	var commands strings.Builder
-	move := []samplefile.Choice{moveChoice("if each file updates those before it")}
+	move := []guess.Choice{moveChoice("if each file updates those before it")}
 	for _, path := range f.paths {
 		commands.WriteString(f.advice(move, []string{path}))
 	}
@@ -86,17 +86,17 @@ func (f *fileRows) oneByOne(m inbound.Matches) string {
 }
 
 // keepingChoices returns the way to ignore the columns that a file has gained, unless the values differ.
-func (f *fileRows) keepingChoices(m inbound.Matches) []samplefile.Choice {
+func (f *fileRows) keepingChoices(m inbound.Matches) []guess.Choice {
 	stored := f.storedTags[m.Row.Series.Name().String()]
 	isOld := func(key string) bool { return slices.Contains(stored.keys, key) || !slices.Contains(f.roles.Tags, key) }
 	if len(m.Tags) == 0 || slices.ContainsFunc(m.Tags, isOld) || m.Row.Value != m.Other.Value {
 		return nil
 	}
-	return []samplefile.Choice{f.withoutTags(m.Tags)}
+	return []guess.Choice{f.withoutTags(m.Tags)}
 }
 
 // distinctChoices returns the way to keep both events of a match.
-func (f *fileRows) distinctChoices(m inbound.Matches) []samplefile.Choice {
+func (f *fileRows) distinctChoices(m inbound.Matches) []guess.Choice {
 	const meaning = "if they are different events"
 	isShared := func(key string) bool {
 		_, inRow := m.Row.Series.Tags().Get(key)
@@ -105,11 +105,11 @@ func (f *fileRows) distinctChoices(m inbound.Matches) []samplefile.Choice {
 	}
 	switch {
 	case !slices.ContainsFunc(m.Tags, isShared):
-		return []samplefile.Choice{{Meaning: onlyIfNew}}
+		return []guess.Choice{{Meaning: onlyIfNew}}
 	case len(f.roles.Times) == 0:
-		return []samplefile.Choice{f.withTags(meaning, m.Tags)}
+		return []guess.Choice{f.withTags(meaning, m.Tags)}
 	}
-	return []samplefile.Choice{f.withTags(meaning, f.roles.Tags)}
+	return []guess.Choice{f.withTags(meaning, f.roles.Tags)}
 }
 
 // onlyIfNew has no command, since --again stores the rows once more each time that it is run.
@@ -124,14 +124,14 @@ func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError
 	same := stored.Choice(ifSame + "to keep the stored series")
 	for _, tag := range m.Row.Series.Tags().All() {
 		if slices.Contains(m.Tags, tag.Key) && tag.Value == m.Other.ID.String() {
-			same = same.With(samplefile.Flag{Name: "id", Values: []string{tag.Key}})
+			same = same.With(guess.Flag{Name: "id", Values: []string{tag.Key}})
 		}
 	}
 	switch {
 	case hasIDs && !same.Sets("id"):
 		advice = "\nthe stored rows have IDs, so name their column with --id"
 	case isPossible && m.Row.ID.IsZero() && (hasIDs || !d.NeedsNewTags):
-		advice = f.advice([]samplefile.Choice{same}, f.args)
+		advice = f.advice([]guess.Choice{same}, f.args)
 	}
 	switch both := stored.WithTags(f.roles.Tags...); {
 	case hasIDs:
@@ -141,7 +141,7 @@ func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError
 		added := both.Choice(ifSame + "to add the tags " + show.Abbreviate(both.Tags[len(stored.Tags):]))
 		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), added)
 	default:
-		own := f.keepingRoles(samplefile.Choice{Meaning: ifSame + "to store them as this command reads them"})
+		own := f.keepingRoles(guess.Choice{Meaning: ifSame + "to store them as this command reads them"})
 		advice += f.afterDeletion(f.planDeletion(ctx, &d.Stored), own)
 	}
 	return advice + "\nif they are another source's, such as a second shop's, add a tag such as --tag source=south\n" +
@@ -149,7 +149,7 @@ func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError
 }
 
 // storedRoles returns the roles that give the rows the tags of stored series, if the table or constants supply them.
-func (f *fileRows) storedRoles(stored *merge.Footprint) (roles samplefile.Roles, isPossible bool) {
+func (f *fileRows) storedRoles(stored *merge.Footprint) (roles guess.Roles, isPossible bool) {
 	roles = f.roles
 	roles.Tags = nil
 	for _, key := range stored.Keys() {
@@ -166,13 +166,13 @@ func (f *fileRows) storedRoles(stored *merge.Footprint) (roles samplefile.Roles,
 	return roles, !f.rolesDiffer && !roles.AreFixed
 }
 
-func (f *fileRows) withoutTags(keys []string) samplefile.Choice {
+func (f *fileRows) withoutTags(keys []string) guess.Choice {
 	kept := slices.DeleteFunc(slices.Clone(f.roles.Tags), func(key string) bool { return slices.Contains(keys, key) })
 	return f.withTags("to keep the stored series", kept)
 }
 
 // withTags names all tags, and the values.
-func (f *fileRows) withTags(meaning string, keys []string) samplefile.Choice {
+func (f *fileRows) withTags(meaning string, keys []string) guess.Choice {
 	roles := f.roles
 	roles.Tags = keys
 	return roles.Choice(meaning)
@@ -191,7 +191,7 @@ func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 	if m := found.Elsewhere; m.Count > 0 {
 		choices := f.distinctChoices(m)
 		if len(m.Tags) == 0 && m.Row.Value == m.Other.Value {
-			choices = []samplefile.Choice{moveChoice("if they are the same events, and the input is right")}
+			choices = []guess.Choice{moveChoice("if they are the same events, and the input is right")}
 		}
 		f.warnOf("the ID of "+plural(m.Count, "new row")+" is known at another time, and both count"+f.both(m),
 			choices...)
@@ -202,7 +202,7 @@ func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 }
 
 // warnOf prints a warning, and the commands that decide it.
-func (f *fileRows) warnOf(problem string, choices ...samplefile.Choice) {
+func (f *fileRows) warnOf(problem string, choices ...guess.Choice) {
 	f.notef("%s", show.Escape(problem+f.advice(choices, f.args)))
 }
 

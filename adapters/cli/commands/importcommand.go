@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // advice returns two lines for each choice: its meaning, and the command for these files. A choice without flags
 // has no command.
-func (f *fileRows) advice(choices []samplefile.Choice, paths []string) string {
+func (f *fileRows) advice(choices []guess.Choice, paths []string) string {
 	var text strings.Builder
 	for _, c := range choices {
 		text.WriteString("\n" + show.Plain(c.Meaning))
@@ -25,7 +25,7 @@ func (f *fileRows) advice(choices []samplefile.Choice, paths []string) string {
 }
 
 // commandWith returns the running command with changed flags, and without its tokens.
-func (f *fileRows) commandWith(changes []samplefile.Flag, paths []string) string {
+func (f *fileRows) commandWith(changes []guess.Flag, paths []string) string {
 	values := map[string][]string{}
 	f.cmd.Flags().Visit(func(flag *pflag.Flag) {
 		values[flag.Name] = []string{flag.Value.String()}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -50,7 +51,7 @@ func (f *fileRows) noteTags(in *input) {
 
 func (f *fileRows) hasTable() bool { return len(f.roles.Times) > 0 }
 
-func haveSameColumns(a, b samplefile.Roles) bool {
+func haveSameColumns(a, b guess.Roles) bool {
 	sorted := func(names []string) []string { return slices.Sorted(slices.Values(names)) }
 	return slices.Equal(sorted(a.Tags), sorted(b.Tags)) && slices.Equal(sorted(a.Values), sorted(b.Values))
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -17,7 +17,7 @@ import (
 // printAlternatives follows a summary with the commands that read the files in another way. Skipped columns wait until
 // no doubt is left, since their command would confirm the guess.
 func (f *fileRows) printAlternatives(ctx context.Context) error {
-	var keeping, changing []samplefile.Choice
+	var keeping, changing []guess.Choice
 	seen := map[string]bool{}
 	for _, d := range f.doubts {
 		for _, c := range d.Choices {
@@ -26,7 +26,7 @@ func (f *fileRows) printAlternatives(ctx context.Context) error {
 			case c.IsCurrent:
 				keeping = append(keeping, c)
 			case c.Sets("time") || c.Sets("time-zone"): // The import has not shown that those times are valid.
-				changing = append(changing, f.settle(ctx, []samplefile.Choice{f.keepingRoles(c)})...)
+				changing = append(changing, f.settle(ctx, []guess.Choice{f.keepingRoles(c)})...)
 			default:
 				changing = append(changing, f.keepingRoles(c))
 			}
@@ -51,7 +51,7 @@ func (f *fileRows) isRepeatable() bool {
 }
 
 // alternatives returns the commands for choices that keep the stored samples, and for those that change them.
-func (f *fileRows) alternatives(ctx context.Context, keeping, changing []samplefile.Choice) string {
+func (f *fileRows) alternatives(ctx context.Context, keeping, changing []guess.Choice) string {
 	var text strings.Builder
 	plan := deletionPlan{obstacle: "this input cannot be repeated by one command"}
 	if f.isRepeatable() {
@@ -62,12 +62,12 @@ func (f *fileRows) alternatives(ctx context.Context, keeping, changing []samplef
 	}
 	for _, c := range changing {
 		if len(c.Flags) == 0 || (f.options.dryRun && f.report.Present == 0) {
-			text.WriteString(f.advice([]samplefile.Choice{c}, f.args))
+			text.WriteString(f.advice([]guess.Choice{c}, f.args))
 		} else {
 			text.WriteString(f.afterDeletion(plan, c))
 		}
 	}
-	namesTags := slices.ContainsFunc(changing, func(c samplefile.Choice) bool { return c.Sets("tag") })
+	namesTags := slices.ContainsFunc(changing, func(c guess.Choice) bool { return c.Sets("tag") })
 	if f.roles.ID != "" && namesTags {
 		text.WriteString("\n--tag tells events with one ID apart, so omit a column that later exports change")
 	}
@@ -76,7 +76,7 @@ func (f *fileRows) alternatives(ctx context.Context, keeping, changing []samplef
 
 // keepingRoles names the columns that a choice leaves open, since a deletion changes what is inferred. The tags of
 // events stay inferred, because named ones tell events apart.
-func (f *fileRows) keepingRoles(c samplefile.Choice) samplefile.Choice {
+func (f *fileRows) keepingRoles(c guess.Choice) guess.Choice {
 	if f.roles.AreFixed || f.rolesDiffer || f.roles.ID != "" {
 		return c
 	}
@@ -95,7 +95,7 @@ type deletionPlan struct{ command, preview, obstacle string }
 
 // afterDeletion returns the advice for a choice whose rows are stored already. rm asks, and the import runs only if it
 // has succeeded.
-func (f *fileRows) afterDeletion(plan deletionPlan, c samplefile.Choice) string {
+func (f *fileRows) afterDeletion(plan deletionPlan, c guess.Choice) string {
 	command := plan.command + " && " + f.commandWith(c.Flags, f.args)
 	if show.Plain(command) != command {
 		plan.obstacle = "a name has control characters"

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -35,10 +36,10 @@ type fileRows struct {
 	storedTags  map[string]storedTags // by metric
 	namedTags   []string              // see inbound.ImportIdentity
 	columnTags  []string
-	roles       samplefile.Roles      // of the last table
-	rolesDiffer bool                  // between the tables
-	doubts      []samplefile.Doubt    // of which the import has warned
-	extensions  samplefile.Extensions // of the last table
+	roles       guess.Roles      // of the last table
+	rolesDiffer bool             // between the tables
+	doubts      []guess.Doubt    // of which the import has warned
+	extensions  guess.Extensions // of the last table
 
 	streamed  []*input
 	databases map[string]uint32 // of line protocol, numbered from 0

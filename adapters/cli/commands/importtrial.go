@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // trialsMax bounds how often the files are read to complete the choices of one stop or warning.
@@ -18,7 +18,7 @@ const trialsMax = 40
 
 // settle reads the files with each choice, and combines it with the choices of the stops that it runs into. A choice
 // that ends in another error loses its flags, and names that error instead.
-func (f *fileRows) settle(ctx context.Context, choices []samplefile.Choice) (settled []samplefile.Choice) {
+func (f *fileRows) settle(ctx context.Context, choices []guess.Choice) (settled []guess.Choice) {
 	open := slices.Clone(choices)
 	for trials := 0; len(open) > 0; trials++ {
 		c := open[0]
@@ -26,7 +26,7 @@ func (f *fileRows) settle(ctx context.Context, choices []samplefile.Choice) (set
 		var err error
 		switch {
 		case c.Sets("metric") && len(f.paths) > 1: // Their series would become one.
-			settled = append(settled, samplefile.Choice{
+			settled = append(settled, guess.Choice{
 				Meaning: "name the metric with --metric; --tag 'file={file}' keeps the series of the files apart",
 			})
 			continue
@@ -38,7 +38,7 @@ func (f *fileRows) settle(ctx context.Context, choices []samplefile.Choice) (set
 			continue
 		}
 		if err != nil {
-			c = samplefile.Choice{Meaning: c.Meaning + ", correct or remove this first: " + err.Error()}
+			c = guess.Choice{Meaning: c.Meaning + ", correct or remove this first: " + err.Error()}
 		}
 		settled = append(settled, c)
 	}
@@ -46,8 +46,8 @@ func (f *fileRows) settle(ctx context.Context, choices []samplefile.Choice) (set
 }
 
 // combine adds to a choice each choice of the stop that it has run into.
-func combine(c samplefile.Choice, err error) (combined []samplefile.Choice) {
-	d, is := errors.AsType[*samplefile.DoubtError](err)
+func combine(c guess.Choice, err error) (combined []guess.Choice) {
+	d, is := errors.AsType[*guess.DoubtError](err)
 	if !is {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (f *fileRows) isRereadable() bool {
 }
 
 // try reads all tables with a choice, and stores nothing.
-func (f *fileRows) try(ctx context.Context, c samplefile.Choice) error {
+func (f *fileRows) try(ctx context.Context, c guess.Choice) error {
 	options, err := f.options.file.Apply(c, func(name string) (*time.Location, error) {
 		return zoneOf("--time-zone", name)
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // choicesMax bounds the columns that a Doubt offers for one role.
@@ -22,19 +23,19 @@ var (
 	datePartNames = regexp.MustCompile(`(?i)^(month|mo|mon|monat|quarter|week|day|doy|period)$`)
 )
 
-func (c *columns) used() Roles {
-	return Roles{
+func (c *columns) used() guess.Roles {
+	return guess.Roles{
 		Times: c.namesOf(c.times), Values: c.namesOf(c.valueIndexes()), Tags: c.namesOf(c.tags), All: c.names,
 		HasColumnTag: slices.ContainsFunc(c.values, valueColumn.hasColumnTag),
 	}
 }
 
 // valueChoices offers each of these columns as the only one with values.
-func (c *columns) valueChoices(at []int) (choices []Choice) {
+func (c *columns) valueChoices(at []int) (choices []guess.Choice) {
 	for _, name := range c.namesOf(at[:min(len(at), choicesMax)]) {
-		choice := NewChoice("if "+quote(name)+" has the values", "value", name)
+		choice := guess.NewChoice("if "+quote(name)+" has the values", "value", name)
 		if c.hasTags {
-			choice = c.used().withValues(name).Choice(choice.Meaning)
+			choice = c.used().WithValues(name).Choice(choice.Meaning)
 		}
 		choices = append(choices, choice)
 	}
@@ -42,19 +43,19 @@ func (c *columns) valueChoices(at []int) (choices []Choice) {
 }
 
 // timeChoices offers the columns that may have times.
-func (c *columns) timeChoices(stats []columnStats) (choices []Choice) {
+func (c *columns) timeChoices(stats []columnStats) (choices []guess.Choice) {
 	for i, k := range stats {
-		choice := NewChoice("if "+quote(c.names[i])+" is the time", "time", c.names[i])
+		choice := guess.NewChoice("if "+quote(c.names[i])+" is the time", "time", c.names[i])
 		isYear := yearNames.MatchString(c.names[i]) && k.isBetween(1000, 2200)
 		switch {
 		case c.names[i] == "":
 		case k.isTimed() && isDateOnly(k) && c.clockOf(stats, i) >= 0:
-			choices = append(choices, NewChoice(choice.Meaning, "time", c.names[i], c.names[c.clockOf(stats, i)]))
+			choices = append(choices, guess.NewChoice(choice.Meaning, "time", c.names[i], c.names[c.clockOf(stats, i)]))
 		case 2*(k.timed+k.looseTimes) > k.filled, isYear && !c.hasSplitDates():
 			choices = append(choices, choice)
 		case k.isBetween(serialMin, serialMax) && (i == 0 || timeWords.MatchString(c.names[i])):
 			choice.Meaning = "if " + quote(c.names[i]) + " has the serial dates of a spreadsheet"
-			choices = append(choices, choice.With(Flag{Name: "time-format", Values: []string{serialFormat}}))
+			choices = append(choices, choice.With(guess.Flag{Name: "time-format", Values: []string{serialFormat}}))
 		}
 	}
 	return choices[:min(len(choices), choicesMax)]
@@ -96,7 +97,7 @@ func askForMetric(problem error, o Options) error {
 	if name == "-" || name == "." || name == "" {
 		return problem
 	}
-	return stop(problem, NewChoice("to name the metric after the file", "metric", name))
+	return stop(problem, guess.NewChoice("to name the metric after the file", "metric", name))
 }
 
 func (c *columns) addUndecided(at int) {
@@ -112,7 +113,7 @@ func (c *columns) askForTags(stats []columnStats) error {
 		expected = "the columns that distinguish series, such as " + quoteNames(names) +
 			", whose numbers differ at equal times"
 	}
-	var choices []Choice
+	var choices []guess.Choice
 	if len(c.values) > 0 {
 		choices = append(choices, used.Choice("if "+quoteNames(names)+" distinguishes series"))
 	}
@@ -124,12 +125,11 @@ func (c *columns) askForTags(stats []columnStats) error {
 	switch meaning := "if " + quoteNames(names) + " is a quantity, and identifies no series"; {
 	case wouldMerge:
 	case !c.hasTags:
-		choices = append(choices, NewChoice(meaning, "value", names...))
+		choices = append(choices, guess.NewChoice(meaning, "value", names...))
 	case c.wide:
-		choices = append(choices, used.withValues(slices.Concat(used.Values, names)...).Choice(meaning))
+		choices = append(choices, used.WithValues(slices.Concat(used.Values, names)...).Choice(meaning))
 	default:
-		used.Tags = except(used.Tags, names)
-		choices = append(choices, used.Choice(meaning))
+		choices = append(choices, used.WithoutTags(names...).Choice(meaning))
 	}
 	return stop(fault.Field("--tag", "is missing", expected), choices...)
 }
@@ -140,7 +140,7 @@ func (t *table) badValue(v valueColumn, err error) error {
 	if len(used.Values) < 2 || used.AreFixed || v.clock != "" {
 		return err
 	}
-	others := used.withValues(except(used.Values, []string{v.name})...)
+	others := used.WithValues(except(used.Values, []string{v.name})...)
 	if ids.MatchString(v.name) || numberNames.MatchString(v.name) || identifierNames.MatchString(v.name) {
 		return stop(err, others.WithTags(v.name).Choice("if "+quote(v.name)+" is a tag"))
 	}

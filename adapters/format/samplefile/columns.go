@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -27,8 +28,8 @@ type columns struct {
 	roles           []role // of numeric columns
 	export          bool   // the table is a RaftMetrics export
 	hasIDs          bool   // the rows are events
-	warnings        []Doubt
-	extensions      Extensions
+	warnings        []guess.Doubt
+	extensions      guess.Extensions
 	undecided       []int // numeric columns that are taken as tags only to advise that
 	hasUndecidedKey bool  // one of them tells rows with equal times apart
 	hasTags         bool  // they have been found

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // judge describes the roles of a table whose lines are separated by |, or its stop, and the first choice of each doubt.
@@ -15,7 +16,7 @@ func judge(content string, o samplefile.Options) string {
 	f, err := samplefile.Open(func() (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader(strings.ReplaceAll(content, "|", "\n"))), nil
 	}, o)
-	first := func(d samplefile.Doubt) string {
+	first := func(d guess.Doubt) string {
 		if len(d.Choices) == 0 {
 			return ": " + d.Problem.Error()
 		}
@@ -25,7 +26,7 @@ func judge(content string, o samplefile.Options) string {
 		}
 		return text.String()
 	}
-	if d, is := errors.AsType[*samplefile.DoubtError](err); is {
+	if d, is := errors.AsType[*guess.DoubtError](err); is {
 		return "stop" + first(d.Doubt)
 	} else if err != nil {
 		return err.Error()

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // names returns the names of the columns, if the row is their header.
@@ -71,7 +73,7 @@ func checkHeader(read []row, at int, wanted []string) (int, error) {
 			}
 		}
 	}
-	return at, &DoubtError{doubt(choices,
+	return at, &guess.DoubtError{Doubt: doubt(choices,
 		"the header may be line ", strconv.Itoa(read[rival].line), " (", quoteNames(c.names), ") or line ",
 		strconv.Itoa(read[at].line), "; --time with the name of the time column decides")}
 }

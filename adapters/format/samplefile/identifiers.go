@@ -3,6 +3,8 @@ package samplefile
 import (
 	"regexp"
 	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // parties are the things of a business that have numbers.
@@ -83,7 +85,7 @@ func (c *columns) checkAmounts(stats []columnStats, o Options, tags []int) error
 			}
 		}
 		if name != "" {
-			return &DoubtError{doubt(c.valueChoices(append([]int{i}, c.valueCandidates(stats)...)),
+			return &guess.DoubtError{Doubt: doubt(c.valueChoices(append([]int{i}, c.valueCandidates(stats)...)),
 				"the column ", quote(name), " has amounts that are not plain numbers; --value says whether they count")}
 		}
 	}
@@ -113,7 +115,7 @@ func (c *columns) warnOfValues(stats []columnStats, o Options) {
 	}
 	if _, isStored := c.storedTags(o); len(unused) > 0 && c.hasIDs && len(o.Tags) == 0 && !isStored {
 		tagged := c.used().WithTags(c.namesOf(unused)...)
-		c.warnings = append(c.warnings, doubt([]Choice{tagged.Choice("to sum by them")},
+		c.warnings = append(c.warnings, doubt([]guess.Choice{tagged.Choice("to sum by them")},
 			"the numbers in ", quoteNames(c.namesOf(unused)), " are no tag, so their totals are lost"))
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // Notes tell the user how a file was interpreted.
@@ -21,8 +23,8 @@ type Notes struct {
 	Windows1252  bool            // whether the file was decoded as Windows-1252
 	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
 
-	Roles Roles // of a table
-	Sums  []Sum // of its value columns
+	Roles guess.Roles // of a table
+	Sums  []Sum       // of its value columns
 }
 
 // Skipped counts the rows or values that are skipped for one reason.
@@ -38,18 +40,6 @@ func (s *Skipped) Add(count int, file string, line int) {
 		s.File, s.Line = file, line
 	}
 	s.Count += count
-}
-
-// Roles has the names of a table's columns by their use.
-type Roles struct {
-	Times, Values, Tags []string
-	ID                  string
-	// HasColumnTag says that the tag ColumnTag has the name of each value's column.
-	HasColumnTag bool
-	// All has every column, used or not.
-	All []string
-	// AreFixed says that the format prescribes the roles, as in an export. Naming a column would turn that off.
-	AreFixed bool
 }
 
 // Sum is that of the values in a column.
@@ -114,7 +104,7 @@ func (n *Notes) Add(o Notes, file string) {
 		n.Zone += " or " + o.Zone
 	}
 	n.Windows1252 = n.Windows1252 || o.Windows1252
-	n.Roles = Roles{
+	n.Roles = guess.Roles{
 		Times:        union(n.Roles.Times, o.Roles.Times),
 		Values:       union(n.Roles.Values, o.Roles.Values),
 		Tags:         union(n.Roles.Tags, o.Roles.Tags),

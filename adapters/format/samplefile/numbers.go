@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // gaps are the lower-cased placeholders for a missing value.
@@ -250,8 +252,8 @@ func decideNumbers(columns []*numberParser, separator, given byte) error {
 			comma, _ := parseNumber(number, ',')
 			return stop(n.reject(n.ambiguous, n.ambiguousLine,
 				fmt.Sprintf("%v (--decimal-point) or %v (--decimal-comma), whichever is meant", point, comma)),
-				NewChoice(fmt.Sprint("for ", point), "decimal-point", "true"),
-				NewChoice(fmt.Sprint("for ", comma), "decimal-comma", "true"))
+				guess.NewChoice(fmt.Sprint("for ", point), "decimal-point", "true"),
+				guess.NewChoice(fmt.Sprint("for ", comma), "decimal-comma", "true"))
 		}
 	}
 	return nil

@@ -3,6 +3,8 @@ package samplefile
 import (
 	"strconv"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // The values of Options.RepeatedHour, which say what a local time means that clocks show twice.
@@ -91,14 +93,15 @@ func (t *table) checkRepeatedHour() error {
 	if first.line == 0 {
 		return nil
 	}
-	d := doubt([]Choice{
-		NewChoice("if a time is the earlier one in its first row, and then the later one", "repeated-hour", hourBoth),
-		NewChoice("if all are before the clocks change", "repeated-hour", hourFirst),
-		NewChoice("if all are after it", "repeated-hour", hourSecond),
+	d := doubt([]guess.Choice{
+		guess.NewChoice("if a time is the earlier one in its first row, and then the later one",
+			"repeated-hour", hourBoth),
+		guess.NewChoice("if all are before the clocks change", "repeated-hour", hourFirst),
+		guess.NewChoice("if all are after it", "repeated-hour", hourSecond),
 	}, "line ", strconv.Itoa(first.line), ": clocks in ", t.times.zone.String(), " have shown ", quote(first.text),
 		" twice, and the order of the rows does not tell which is meant")
 	if stops {
-		return &DoubtError{d}
+		return &guess.DoubtError{Doubt: d}
 	}
 	t.doubts = append(t.doubts, d)
 	return nil

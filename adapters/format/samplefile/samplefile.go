@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -246,7 +247,7 @@ func (f *File) IsTable() bool {
 }
 
 // Doubts returns the guesses about a table of which the user should be warned.
-func (f *File) Doubts() []Doubt {
+func (f *File) Doubts() []guess.Doubt {
 	if t, is := f.reader.(*table); is {
 		return t.doubts
 	}
@@ -254,19 +255,19 @@ func (f *File) Doubts() []Doubt {
 }
 
 // Extensions returns the ways to import the columns that a table skips.
-func (f *File) Extensions() Extensions {
+func (f *File) Extensions() guess.Extensions {
 	if t, is := f.reader.(*table); is {
 		return t.first.extensions
 	}
-	return Extensions{}
+	return guess.Extensions{}
 }
 
 // Roles returns the use of a table's columns.
-func (f *File) Roles() Roles {
+func (f *File) Roles() guess.Roles {
 	if t, is := f.reader.(*table); is {
 		return t.usedColumns()
 	}
-	return Roles{}
+	return guess.Roles{}
 }
 
 // Notes returns what the current pass has found so far.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // section is one of several tables in a file. Each has a header that begins with #, as sadf writes them.
@@ -59,7 +61,7 @@ func (l *layout) checkSections(o Options) error {
 		return nil
 	}
 	slices.SortFunc(tables, func(a, b layout) int { return a.line - b.line })
-	var choices []Choice
+	var choices []guess.Choice
 	for _, t := range tables {
 		c := columns{names: t.header}
 		stats := c.statsOfColumns(t.rows)
@@ -70,7 +72,7 @@ func (l *layout) checkSections(o Options) error {
 		})
 		if len(values) > 0 {
 			meaning := "for the table on line " + strconv.Itoa(t.line)
-			choices = append(choices, NewChoice(meaning, "value", c.namesOf(values)...))
+			choices = append(choices, guess.NewChoice(meaning, "value", c.namesOf(values)...))
 		}
 	}
 	return stop(secondTableError(tables[1].line, "--value with the columns of one table"), choices...)

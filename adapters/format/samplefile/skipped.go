@@ -3,13 +3,9 @@ package samplefile
 import (
 	"slices"
 	"strconv"
-)
 
-// Extensions are the ways to import columns that a table skips.
-type Extensions struct {
-	Metrics []Choice // store further metrics
-	Tags    []Choice // store the same rows in other series
-}
+	"github.com/raftmetrics/raftmetrics/domain/guess"
+)
 
 // findSkipped lists the filled columns that have no role.
 func (c *columns) findSkipped(stats []columnStats, o Options) {
@@ -38,9 +34,9 @@ func (c *columns) findSkipped(stats []columnStats, o Options) {
 	}
 	switch used := c.used(); {
 	case len(tags) > 0 && len(o.Tags) == 0:
-		c.extensions.Tags = []Choice{used.WithTags(tags...).Choice("to add the tags " + quoteNames(tags))}
+		c.extensions.Tags = []guess.Choice{used.WithTags(tags...).Choice("to add the tags " + quoteNames(tags))}
 	case len(values) > 0 && o.Metric == "" && c.metric < 0:
-		all := used.withValues(slices.Concat(used.Values, values)...)
-		c.extensions.Metrics = []Choice{all.Choice("to add the metrics " + quoteNames(values))}
+		all := used.WithValues(slices.Concat(used.Values, values)...)
+		c.extensions.Metrics = []guess.Choice{all.Choice("to add the metrics " + quoteNames(values))}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -23,7 +24,7 @@ type table struct {
 	options      Options
 	idColumn     int             // in the layout, or -1; columns and rows lack it
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
-	doubts       []Doubt
+	doubts       []guess.Doubt
 	// State of the current pass.
 	rows            *rowReader
 	series          map[string][]metric.Series // by the cells of the tags and the metric name
@@ -502,7 +503,7 @@ func stripFormula(cell string) string {
 	return cell
 }
 
-func (t *table) usedColumns() Roles {
+func (t *table) usedColumns() guess.Roles {
 	r := t.first.used()
 	r.AreFixed = t.export || (t.annotated && t.options.infersColumns())
 	if t.idColumn >= 0 {

@@ -3,6 +3,8 @@ package samplefile
 import (
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // timeCandidates returns the columns with times, without those that evidently identify or describe something.
@@ -40,22 +42,22 @@ func (c *columns) checkTimeColumn(stats []columnStats, o Options, rows [][]strin
 	}
 	name, other, others := c.names[c.times[0]], c.names[rival], len(stats[rival].distinct)
 	isNamed := slices.ContainsFunc(timeNames, func(known string) bool { return strings.EqualFold(known, name) })
-	keep := NewChoice("if "+quote(name)+" is the time", "time", c.namesOf(c.times)...)
+	keep := guess.NewChoice("if "+quote(name)+" is the time", "time", c.namesOf(c.times)...)
 	keep.IsCurrent = true
-	change := NewChoice("if "+quote(other)+" is the time", "time", other)
+	change := guess.NewChoice("if "+quote(other)+" is the time", "time", other)
 	hardlyVaries := (len(own) == 1 && others > 1) || 4*len(own) <= others
 	collides := c.hasIDs || !areUnique(rows, slices.Concat(c.times, c.tags))
 	switch {
 	case hardlyVaries && (collides || !isNamed):
-		d := doubt([]Choice{keep, change},
+		d := doubt([]guess.Choice{keep, change},
 			"the time column ", quote(name), " hardly varies, but ", quote(other), " does")
 		if c.hasIDs && !isNamed {
-			d.Choices = []Choice{change, keep}
-			return &DoubtError{d}
+			d.Choices = []guess.Choice{change, keep}
+			return &guess.DoubtError{Doubt: d}
 		}
 		c.warnings = append(c.warnings, d)
 	case c.hasIDs && !isNamed:
-		c.warnings = append(c.warnings, doubt([]Choice{keep, change},
+		c.warnings = append(c.warnings, doubt([]guess.Choice{keep, change},
 			"the times are those of ", quote(name), ", but ", quote(other), " has others"))
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -193,16 +194,16 @@ func (t *timeParser) decide() error {
 	}
 	m, _ := parseMoment(t.ambiguous)
 	var candidates []string
-	var choices []Choice
+	var choices []guess.Choice
 	for o, format := range map[order]string{yearFirst: "yy-mm-dd", dayFirst: "dd/mm/yyyy", monthFirst: "mm/dd/yyyy"} {
 		if year, month, day, ok := m.day(o); ok && t.order&o != 0 {
 			date := fmt.Sprintf("%04d-%02d-%02d", year, month, day)
 			candidates = append(candidates, date+" (--time-format "+format+")")
-			choices = append(choices, NewChoice("for "+date, "time-format", format))
+			choices = append(choices, guess.NewChoice("for "+date, "time-format", format))
 		}
 	}
 	slices.Sort(candidates)
-	slices.SortFunc(choices, func(a, b Choice) int { return strings.Compare(a.Meaning, b.Meaning) })
+	slices.SortFunc(choices, func(a, b guess.Choice) int { return strings.Compare(a.Meaning, b.Meaning) })
 	return stop(t.reject(t.ambiguous, t.line, strings.Join(candidates, " or ")+", whichever is meant"), choices...)
 }
 
@@ -317,7 +318,7 @@ func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) 
 		days < serialMax {
 		return 0, stop(t.reject(text, line,
 			"a time; if it is a spreadsheet's day, save the cells in a format for dates, or use --time-format excel"),
-			NewChoice("for the serial dates of a spreadsheet", "time-format", serialFormat))
+			guess.NewChoice("for the serial dates of a spreadsheet", "time-format", serialFormat))
 	}
 	_, expected, _ := strings.Cut(err.Error(), "; expected ")
 	if strings.Contains(expected, "now") {

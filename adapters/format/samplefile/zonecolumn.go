@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 var (
@@ -57,14 +59,14 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 	if len(zones) == 0 {
 		return nil
 	}
-	var choices []Choice
+	var choices []guess.Choice
 	hint := "; they are taken as UTC. To change that, delete this import with rm first, since its rows would count " +
 		"twice; --time-zone sets one zone for a whole file"
 	if len(zones) == 1 && suggestion != "" {
-		choices = append(choices, NewChoice("if they are local times", "time-zone", suggestion))
+		choices = append(choices, guess.NewChoice("if they are local times", "time-zone", suggestion))
 		hint = ""
 	}
-	inUTC := NewChoice("if they are in UTC", "time-zone", "UTC")
+	inUTC := guess.NewChoice("if they are in UTC", "time-zone", "UTC")
 	inUTC.IsCurrent = true
 	d := doubt(append(choices, inUTC),
 		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example), hint)
@@ -72,7 +74,7 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 		t.doubts = append(t.doubts, d)
 		return nil
 	}
-	return &DoubtError{d}
+	return &guess.DoubtError{Doubt: d}
 }
 
 // namesZone reports whether the name of a time column has its zone.

@@ -1,0 +1,57 @@
+// Package guess describes what an import has guessed about a table, and the ways in which its user can decide that.
+package guess
+
+import "slices"
+
+// Doubt is a guess against which something speaks, with the options that decide it. As an error it stops an import, and
+// otherwise it is a warning.
+type Doubt struct {
+	Problem error
+	Choices []Choice // the most likely first
+}
+
+// DoubtError is a Doubt because of which a file is not read.
+type DoubtError struct{ Doubt }
+
+// Error implements error.
+func (d *DoubtError) Error() string { return d.Problem.Error() }
+
+// Unwrap returns the problem.
+func (d *DoubtError) Unwrap() error { return d.Problem }
+
+// Choice is one way to read an input.
+type Choice struct {
+	Meaning string
+	Flags   []Flag
+	// IsCurrent says that the choice only confirms how a file with a warning is read.
+	IsCurrent bool
+}
+
+// Flag is an option of the command line, without its dashes. Its values replace the given ones; none removes it.
+type Flag struct {
+	Name   string
+	Values []string
+}
+
+// NewChoice returns a Choice that sets one flag.
+func NewChoice(meaning, flag string, values ...string) Choice {
+	return Choice{Meaning: meaning, Flags: []Flag{{Name: flag, Values: values}}}
+}
+
+// With returns the choice with further flags, which replace those of the same name.
+func (c Choice) With(flags ...Flag) Choice {
+	c.Flags = slices.DeleteFunc(slices.Clone(c.Flags), func(f Flag) bool { return Choice{Flags: flags}.Sets(f.Name) })
+	c.Flags = append(c.Flags, flags...)
+	return c
+}
+
+// Sets reports whether the choice has a flag.
+func (c Choice) Sets(flag string) bool {
+	return slices.ContainsFunc(c.Flags, func(f Flag) bool { return f.Name == flag })
+}
+
+// Extensions are the ways to import columns that a table skips.
+type Extensions struct {
+	Metrics []Choice // store further metrics
+	Tags    []Choice // store the same rows in other series
+}
