@@ -20,7 +20,7 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 		return err
 	}
 	if d, is := errors.AsType[*guess.DoubtError](err); is {
-		return fmt.Errorf("%w%s", err, f.advice(f.settle(ctx, d.Choices), f.args))
+		return fmt.Errorf("%w%s", err, f.advice(f.settle(ctx, d.Choices)))
 	}
 	d, is := errors.AsType[*inbound.DoublingError](err)
 	if !is {
@@ -35,7 +35,7 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 		if len(f.roles.Times) > 0 && f.options.file.ID != "" && f.isUnused(ctx, f.inputRegion()) {
 			items := f.withTags("if the rows are items that all count", f.roles.Tags)
 			items.Flags = append(items.Flags, guess.Flag{Name: "id"}, guess.Flag{Name: "replace"})
-			advice = f.advice([]guess.Choice{items}, f.args)
+			advice = f.advice([]guess.Choice{items})
 		}
 	case d.Doubling == inbound.OtherTags:
 		problem = fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
@@ -43,11 +43,11 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 		advice = f.otherTagsAdvice(ctx, d)
 	case m.Other.Source != inbound.StoredSource:
 		problem = plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
-		advice = f.oneByOne(m) + f.advice(f.distinctChoices(m), f.args)
+		advice = f.oneByOne(m) + f.advice(f.distinctChoices(m))
 	case d.Doubling == inbound.KnownID:
 		problem = plural(m.Count, "event") + " would count twice, because the server has their IDs" + differences(m)
 		choices := append(f.keepingChoices(m), moveChoice("if they are the same events, and the input is right"))
-		advice = f.advice(append(choices, f.distinctChoices(m)...), f.args)
+		advice = f.advice(append(choices, f.distinctChoices(m)...))
 	default:
 		reason := "their values differ, or several match"
 		if d.Doubling == inbound.OtherSource {
@@ -55,7 +55,7 @@ func (f *fileRows) explain(ctx context.Context, err error) error {
 		}
 		problem = "the server has the IDs of " + plural(m.Count, "event") + differences(m) + "; the same events " +
 			"would count twice, but these may be another shop's, or payments of refunds: " + reason
-		advice = f.advice(append(f.keepingChoices(m), f.distinctChoices(m)...), f.args) +
+		advice = f.advice(append(f.keepingChoices(m), f.distinctChoices(m)...)) +
 			"\nonly if you know that they are the same events: delete the stored ones with rm --id, and import again"
 	}
 	return fault.New(fault.Invalid, "invalid_file", "nothing was stored: "+show.Plain(problem)+f.both(m)+advice)
@@ -78,9 +78,9 @@ func (f *fileRows) oneByOne(m inbound.Matches) string {
 		return ""
 	}
 	var commands strings.Builder
-	move := []guess.Choice{moveChoice("if each file updates those before it")}
+	move := moveChoice("if each file updates those before it")
 	for _, path := range f.paths {
-		commands.WriteString(f.advice(move, []string{path}))
+		commands.WriteString(f.text(guess.Remedy{Choice: move, File: path}))
 	}
 	return commands.String()
 }
@@ -131,7 +131,7 @@ func (f *fileRows) otherTagsAdvice(ctx context.Context, d *inbound.DoublingError
 	case hasIDs && !same.Sets("id"):
 		advice = "\nthe stored rows have IDs, so name their column with --id"
 	case isPossible && m.Row.ID.IsZero() && (hasIDs || !d.NeedsNewTags):
-		advice = f.advice([]guess.Choice{same}, f.args)
+		advice = f.advice([]guess.Choice{same})
 	}
 	switch both := stored.WithTags(f.roles.Tags...); {
 	case hasIDs:
@@ -203,7 +203,7 @@ func (f *fileRows) warnOfMatches(found inbound.UploadReply) {
 
 // warnOf prints a warning, and the commands that decide it.
 func (f *fileRows) warnOf(problem string, choices ...guess.Choice) {
-	f.notef("%s", show.Escape(problem+f.advice(choices, f.args)))
+	f.notef("%s", show.Escape(problem+f.advice(choices)))
 }
 
 // both returns a line for each side of a match.

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,47 +10,105 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// advice returns two lines for each choice: its meaning, and the command for these files. A choice without flags
-// has no command.
-func (f *fileRows) advice(choices []guess.Choice, paths []string) string {
+// remedyPrinter spells remedies as variants of the running command.
+type remedyPrinter struct {
+	*session
+
+	columns []string // of the last table; a --tag with = may name one
+}
+
+// text returns the meaning of each remedy, and its command if it has one. Each line begins with a newline.
+func (p remedyPrinter) text(remedies []guess.Remedy) string {
 	var text strings.Builder
-	for _, c := range choices {
-		text.WriteString("\n" + show.Plain(c.Meaning))
-		if len(c.Flags) > 0 {
-			text.WriteString(":\n  " + show.Plain(f.commandWith(c.Flags, paths)))
+	for _, r := range remedies {
+		meaning, command := r.Meaning, ""
+		if len(r.Flags) > 0 || r.Deletion != nil {
+			command = p.importCommand(r)
+		}
+		if d := r.Deletion; d != nil { // rm asks, and the import runs only if it has succeeded.
+			command = p.deletionCommand(d.Selection) + " && " + command
+			meaning += fmt.Sprintf(", first delete the %s of %s from %s to %s (rm asks)",
+				plural(d.Samples, "sample"), show.Abbreviate(d.Metrics), d.From, d.To)
+			if show.Plain(command) != command {
+				r.Obstacle = "a name has control characters"
+			}
+		}
+		if r.Obstacle != "" {
+			command = ""
+			meaning = r.Meaning + ", the stored rows must be deleted before an import" + flagsText(r.Flags) +
+				"; there is no safe command for that, because " + r.Obstacle
+		}
+		text.WriteString("\n" + show.Plain(meaning))
+		if command != "" {
+			text.WriteString(":\n  " + show.Plain(command))
 		}
 	}
 	return text.String()
 }
 
-// commandWith returns the running command with changed flags, and without its tokens.
-func (f *fileRows) commandWith(changes []guess.Flag, paths []string) string {
+func flagsText(flags []guess.Flag) string {
+	var text strings.Builder
+	for _, flag := range flags {
+		for _, value := range flag.Values {
+			text.WriteString(" --" + flag.Name + "=" + quoteIfNeeded(value))
+		}
+	}
+	return text.String()
+}
+
+func (p remedyPrinter) deletionCommand(s guess.Selection) string {
+	words := []string{p.cmd.Root().Name(), "rm"}
+	if len(s.Metrics) == 1 && !strings.HasPrefix(s.Metrics[0], "-") {
+		words = append(words, quoteIfNeeded(s.Metrics[0]))
+	} else {
+		for _, name := range s.Metrics {
+			words = append(words, "--tag", quoteIfNeeded(metric.NameKey+"="+name))
+		}
+	}
+	for _, tag := range s.Tags {
+		words = append(words, "--tag", quoteIfNeeded(tag.Key+"="+tag.Value))
+	}
+	words = append(words, "--from", s.From.String(), "--to", s.To.String())
+	for _, name := range []string{"server", "ca", "client-cert", "client-key"} {
+		if p.isSet(name) {
+			words = append(words, "--"+name, quoteIfNeeded(p.cmd.Flag(name).Value.String()))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// importCommand returns the running command with the flags of a remedy, and without its tokens.
+func (p remedyPrinter) importCommand(r guess.Remedy) string {
 	values := map[string][]string{}
-	f.cmd.Flags().Visit(func(flag *pflag.Flag) {
+	p.cmd.Flags().Visit(func(flag *pflag.Flag) {
 		values[flag.Name] = []string{flag.Value.String()}
 		if list, is := flag.Value.(pflag.SliceValue); is {
 			values[flag.Name] = list.GetSlice()
 		}
 	})
-	for _, change := range changes {
+	for _, change := range r.Flags {
 		var kept []string
 		if change.Name == "tag" {
 			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
-				return !strings.Contains(tag, "=") || slices.Contains(f.roles.All, tag) ||
+				return !strings.Contains(tag, "=") || slices.Contains(p.columns, tag) ||
 					slices.Contains(change.Values, tag)
 			})
 		}
 		values[change.Name] = append(kept, change.Values...)
 	}
-	words := []string{f.cmd.CommandPath()}
+	words, paths := []string{p.cmd.CommandPath()}, p.args
+	if r.File != "" {
+		paths = []string{r.File}
+	}
 	for _, path := range paths {
 		words = append(words, quoteIfNeeded(path))
 	}
 	for _, name := range sortedKeys(values) {
 		for _, value := range values[name] {
-			switch isSwitch := f.cmd.Flag(name).NoOptDefVal != ""; {
+			switch isSwitch := p.cmd.Flag(name).NoOptDefVal != ""; {
 			case strings.HasSuffix(name, "token"), isSwitch && value == "false":
 			case isSwitch:
 				words = append(words, "--"+name)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -55,14 +54,14 @@ func (f *fileRows) alternatives(ctx context.Context, keeping, changing []guess.C
 	var text strings.Builder
 	plan := deletionPlan{obstacle: "this input cannot be repeated by one command"}
 	if f.isRepeatable() {
-		text.WriteString(f.advice(keeping, f.args))
+		text.WriteString(f.advice(keeping))
 		if len(changing) > 0 {
 			plan = f.planDeletion(ctx, f.inputRegion())
 		}
 	}
 	for _, c := range changing {
 		if len(c.Flags) == 0 || (f.options.dryRun && f.report.Present == 0) {
-			text.WriteString(f.advice([]guess.Choice{c}, f.args))
+			text.WriteString(f.advice([]guess.Choice{c}))
 		} else {
 			text.WriteString(f.afterDeletion(plan, c))
 		}
@@ -90,27 +89,32 @@ func (f *fileRows) inputRegion() *merge.Region {
 	return &merge.Region{Footprint: r.Footprint, From: r.First, To: r.Last, Samples: r.Samples - r.Expired - repeated}
 }
 
-// deletionPlan is the command that deletes the stored rows of an input and nothing else, or the reason for having none.
-type deletionPlan struct{ command, preview, obstacle string }
+// deletionPlan is the deletion of the stored rows of an input, or the reason for having none.
+type deletionPlan struct {
+	deletion *guess.Deletion
+	obstacle string
+}
 
-// afterDeletion returns the advice for a choice whose rows are stored already. rm asks, and the import runs only if it
-// has succeeded.
+// advice returns the text for choices that need no deletion.
+func (f *fileRows) advice(choices []guess.Choice) string { return f.text(guess.Remedies(choices...)...) }
+
+// afterDeletion returns the text for a choice whose rows are stored already.
 func (f *fileRows) afterDeletion(plan deletionPlan, c guess.Choice) string {
-	command := plan.command + " && " + f.commandWith(c.Flags, f.args)
-	if show.Plain(command) != command {
-		plan.obstacle = "a name has control characters"
-	}
-	if plan.obstacle == "" {
-		return "\n" + show.Plain(c.Meaning+", first delete "+plan.preview) + " (rm asks):\n  " + command
-	}
-	var flags strings.Builder
-	for _, flag := range c.Flags {
-		for _, value := range flag.Values {
-			flags.WriteString(" --" + flag.Name + "=" + quoteIfNeeded(value))
+	return f.text(guess.Remedy{Choice: c, Deletion: plan.deletion, Obstacle: plan.obstacle})
+}
+
+func (f *fileRows) text(remedies ...guess.Remedy) string {
+	return remedyPrinter{session: f.session, columns: f.roles.All}.text(remedies)
+}
+
+func selectionOf(region *merge.Region, keys []string) guess.Selection {
+	selection := guess.Selection{Metrics: region.Metrics(), From: region.From, To: region.To}
+	for _, key := range keys {
+		for _, value := range region.Values(key) {
+			selection.Tags = append(selection.Tags, metric.Tag{Key: key, Value: value})
 		}
 	}
-	return "\n" + show.Plain(c.Meaning+", the stored rows must be deleted before an import"+flags.String()+
-		"; there is no safe command for that, because "+plan.obstacle)
+	return selection
 }
 
 // planDeletion selects samples by metric and time, and by as many tags as it takes to spare all others.
@@ -137,13 +141,7 @@ func (f *fileRows) planDeletion(ctx context.Context, region *merge.Region) delet
 		case err != nil:
 			return deletionPlan{obstacle: "they cannot be counted: " + err.Error()}
 		case count == region.Samples:
-			return deletionPlan{command: f.deletionCommand(region, keys[:named]), preview: fmt.Sprintf(
-				"the %s of %s from %s to %s",
-				plural(count, "sample"),
-				show.Abbreviate(region.Metrics()),
-				region.From,
-				region.To,
-			)}
+			return deletionPlan{deletion: &guess.Deletion{Selection: selectionOf(region, keys[:named]), Samples: count}}
 		case named == len(keys):
 			return deletionPlan{
 				obstacle: fmt.Sprintf("their tags and time range select %s, of which the input has %d; "+
@@ -173,28 +171,4 @@ func (f *fileRows) countIn(ctx context.Context, region *merge.Region, keys []str
 func (f *fileRows) isUnused(ctx context.Context, region *merge.Region) bool {
 	count, err := f.countIn(ctx, region, nil)
 	return count == 0 && err == nil
-}
-
-func (f *fileRows) deletionCommand(region *merge.Region, keys []string) string {
-	words := []string{f.cmd.Root().Name(), "rm"}
-	addTag := func(key string, values []string) {
-		for _, value := range values {
-			words = append(words, "--tag", quoteIfNeeded(key+"="+value))
-		}
-	}
-	if names := region.Metrics(); len(names) == 1 && !strings.HasPrefix(names[0], "-") {
-		words = append(words, quoteIfNeeded(names[0]))
-	} else {
-		addTag(metric.NameKey, names)
-	}
-	for _, key := range keys {
-		addTag(key, region.Values(key))
-	}
-	words = append(words, "--from", region.From.String(), "--to", region.To.String())
-	for _, name := range []string{"server", "ca", "client-cert", "client-key"} {
-		if f.isSet(name) {
-			words = append(words, "--"+name, quoteIfNeeded(f.cmd.Flag(name).Value.String()))
-		}
-	}
-	return strings.Join(words, " ")
 }
