@@ -3,11 +3,12 @@ package inbound
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// ImportInput is all files of one import. Its methods are called once each, in this order.
+// ImportInput is all files of one import. Read, Identity and Stream are called once each, in this order.
 type ImportInput interface {
 	// Read visits the rows that may be in any order, and validates what it can of the others.
 	Read(ctx context.Context, visit func(merge.InputRow) error) error
@@ -15,6 +16,8 @@ type ImportInput interface {
 	Identity(ctx context.Context) ImportIdentity
 	// Stream visits the rows that are sent as they come: those of native exports, and those that a pipe appends.
 	Stream(ctx context.Context, visit func(merge.InputRow) error) error
+	// Try reads all tables again with a choice, and returns the error that an import would stop at. It is not for pipes.
+	Try(ctx context.Context, c guess.Choice) error
 }
 
 // ImportIdentity says which rows of an input are the same as stored samples of another series or time.

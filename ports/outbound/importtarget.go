@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -15,6 +16,8 @@ type ImportTarget interface {
 	Send(ctx context.Context, rows []merge.InputRow) error
 	// Scan visits the stored values of a metric between two times, inclusive, as far as the client may read them.
 	Scan(ctx context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error
+	// Count returns the number of stored samples in a selection. An unknown metric has none.
+	Count(ctx context.Context, selection guess.Selection) (int, error)
 	// CheckRemoval returns the error that Remove would return before any request, such as a lack of permission.
 	CheckRemoval(ctx context.Context, event merge.InputRow) error
 	// Remove deletes a stored event, but none of a series that also has one of the tags in lacks. It fails if a row

@@ -59,7 +59,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	var spool tempFile
 	defer spool.close()
 	rows := &fileRows{
-		session: s, options: o, paths: paths, report: report,
+		session: s, options: o, paths: paths, report: report, target: target,
 		databases: map[string]uint32{}, storedTags: map[string]storedTags{},
 	}
 	reply, err := o.newUploader(target, &spool).Upload(ctx, rows)

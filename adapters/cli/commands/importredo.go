@@ -3,11 +3,9 @@ package commands
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -137,7 +135,7 @@ func (f *fileRows) planDeletion(ctx context.Context, region *merge.Region) delet
 		named++
 	}
 	for ; ; named++ {
-		switch count, err := f.countIn(ctx, region, keys[:named]); {
+		switch count, err := f.target.Count(ctx, selectionOf(region, keys[:named])); {
 		case err != nil:
 			return deletionPlan{obstacle: "they cannot be counted: " + err.Error()}
 		case count == region.Samples:
@@ -151,24 +149,8 @@ func (f *fileRows) planDeletion(ctx context.Context, region *merge.Region) delet
 	}
 }
 
-// countIn counts the stored samples with the metrics and times of a region, and with its values of some tags.
-func (f *fileRows) countIn(ctx context.Context, region *merge.Region, keys []string) (total int, err error) {
-	query := url.Values{"from": {region.From.String()}, "to": {region.To.String()}}
-	for _, key := range keys {
-		query["tag."+key] = region.Values(key)
-	}
-	for _, name := range region.Metrics() {
-		count, err := f.countSamples(ctx, name, query)
-		if err != nil && fault.KindOf(err) != fault.NotFound {
-			return 0, err
-		}
-		total += count
-	}
-	return total, nil
-}
-
 // isUnused reports whether the server is known to have no samples with the metrics and times of a region.
 func (f *fileRows) isUnused(ctx context.Context, region *merge.Region) bool {
-	count, err := f.countIn(ctx, region, nil)
+	count, err := f.target.Count(ctx, selectionOf(region, nil))
 	return count == 0 && err == nil
 }

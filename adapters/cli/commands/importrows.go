@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // shownMax is how many samples of a file --dry-run shows.
@@ -32,6 +33,7 @@ type fileRows struct {
 	options *importOptions
 	paths   []string
 	report  *importReport
+	target  outbound.ImportTarget
 
 	storedTags  map[string]storedTags // by metric
 	namedTags   []string              // see inbound.ImportIdentity

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -149,6 +150,22 @@ func (t *importTarget) Scan(
 		return nil
 	}
 	return t.tolerate(ctx, err)
+}
+
+// Count implements outbound.ImportTarget.
+func (t *importTarget) Count(ctx context.Context, selection guess.Selection) (total int, err error) {
+	query := url.Values{"from": {selection.From.String()}, "to": {selection.To.String()}}
+	for _, tag := range selection.Tags {
+		query.Add("tag."+tag.Key, tag.Value)
+	}
+	for _, name := range selection.Metrics {
+		count, err := t.countSamples(ctx, name, query)
+		if err != nil && fault.KindOf(err) != fault.NotFound {
+			return 0, err
+		}
+		total += count
+	}
+	return total, nil
 }
 
 // CheckRemoval implements outbound.ImportTarget.

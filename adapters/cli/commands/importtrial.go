@@ -31,7 +31,7 @@ func (f *fileRows) settle(ctx context.Context, choices []guess.Choice) (settled 
 			})
 			continue
 		case trials < trialsMax && f.isRereadable():
-			err = f.try(ctx, c)
+			err = f.Try(ctx, c)
 		}
 		if further := combine(c, err); len(further) > 0 {
 			open = append(further, open...)
@@ -67,8 +67,8 @@ func (f *fileRows) isRereadable() bool {
 	})
 }
 
-// try reads all tables with a choice, and stores nothing.
-func (f *fileRows) try(ctx context.Context, c guess.Choice) error {
+// Try implements inbound.ImportInput.
+func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 	options, err := f.options.file.Apply(c, func(name string) (*time.Location, error) {
 		return zoneOf("--time-zone", name)
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 type memorySpool struct{ bytes.Buffer }
@@ -25,6 +26,8 @@ func (m *memorySpool) ReadAt(p []byte, at int64) (int, error) {
 }
 
 type input struct {
+	inbound.ImportInput // only the advice calls its other methods
+
 	read, streamed []row
 	identity       inbound.ImportIdentity
 }
@@ -45,6 +48,8 @@ func each(rows []row, visit func(row) error) error {
 
 // server applies the modes in the simplest way.
 type server struct {
+	outbound.ImportTarget // only the advice calls its other methods
+
 	values   map[slot][]float64
 	scanned  []row
 	removed  []string
