@@ -16,6 +16,8 @@ type ImportInput interface {
 	Identity(ctx context.Context) ImportIdentity
 	// Stream visits the rows that are sent as they come: those of native exports, and those that a pipe appends.
 	Stream(ctx context.Context, visit func(merge.InputRow) error) error
+	// Summary says what is known about the input so far.
+	Summary() ImportSummary
 	// Try reads all tables again with a choice, and returns the error that an import would stop at. It is not for pipes.
 	Try(ctx context.Context, c guess.Choice) error
 }
@@ -98,6 +100,8 @@ func (*DoublingError) Error() string { return "rows of the input would count twi
 
 // Uploader is the client's side of an import: it turns an input of any size into requests for an Importer.
 type Uploader interface {
+	ImportAdviser
+
 	// Upload sends nothing if Read fails, or if the rows would evidently be lost or count twice, for which it returns
 	// Invalid or a *DoublingError.
 	Upload(ctx context.Context, input ImportInput) (UploadReply, error)

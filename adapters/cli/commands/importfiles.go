@@ -59,28 +59,29 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	var spool tempFile
 	defer spool.close()
 	rows := &fileRows{
-		session: s, options: o, paths: paths, report: report, target: target,
+		session: s, options: o, paths: paths, report: report,
 		databases: map[string]uint32{}, storedTags: map[string]storedTags{},
 	}
-	reply, err := o.newUploader(target, &spool).Upload(ctx, rows)
+	uploader := o.newUploader(target, &spool)
+	reply, err := uploader.Upload(ctx, rows)
 	if target.progress != nil {
 		target.progress.End()
 	}
+	if err != nil && report.Stored() > 0 && !o.dryRun {
+		s.notef("%s had been stored; to resume, import the same rows from files, without --again",
+			plural(report.Stored(), "sample"))
+		return err
+	}
+	advice := importAdvice{session: s, adviser: uploader, rows: rows}
 	if err != nil {
-		if report.Stored() > 0 && !o.dryRun {
-			s.notef(
-				"%s had been stored; to resume, import the same rows from files, without --again",
-				plural(report.Stored(), "sample"),
-			)
-		}
-		return rows.explain(ctx, err)
+		return advice.explain(ctx, err)
 	}
 	report.found = reply
-	rows.warnOfMatches(reply)
+	advice.warnOfMatches(reply)
 	if err := report.print(s, o); err != nil {
 		return err
 	}
-	return rows.printAlternatives(ctx)
+	return advice.printAlternatives(ctx, reply)
 }
 
 // cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.

@@ -20,7 +20,7 @@ type storedTags struct {
 func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
 	stored, known := f.storedTags[name]
 	if !known {
-		stored.keys, stored.exists = f.tagsOf(ctx, name)
+		stored.keys, stored.exists = f.session.tagsOf(ctx, name)
 		f.storedTags[name] = stored
 	}
 	return stored
@@ -37,7 +37,7 @@ func (f *fileRows) noteTags(in *input) {
 		return
 	}
 	roles := in.Roles()
-	f.rolesDiffer = f.rolesDiffer || (f.hasTable() && !haveSameColumns(f.roles, roles))
+	f.rolesDiffer = f.rolesDiffer || (f.roles.IsTable() && !haveSameColumns(f.roles, roles))
 	f.roles = roles
 	f.columnTags = append(f.columnTags, roles.Tags...)
 	if f.roles.HasColumnTag {
@@ -48,8 +48,6 @@ func (f *fileRows) noteTags(in *input) {
 		f.namedTags = append(f.namedTags, f.roles.Tags...)
 	}
 }
-
-func (f *fileRows) hasTable() bool { return len(f.roles.Times) > 0 }
 
 func haveSameColumns(a, b guess.Roles) bool {
 	sorted := func(names []string) []string { return slices.Sorted(slices.Values(names)) }
@@ -68,7 +66,7 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 	}
 	for text, keys := range f.report.Metrics {
 		name, err := metric.New(text)
-		if err != nil || !f.hasTable() || f.options.again {
+		if err != nil || !f.roles.IsTable() || f.options.again {
 			continue
 		}
 		for _, key := range f.storedTagsOf(ctx, text).keys {
@@ -94,6 +92,6 @@ func (f *fileRows) isLacking(ctx context.Context, name, key string) bool {
 	ctx, cancel := context.WithTimeout(ctx, previewWait)
 	defer cancel()
 	query := url.Values{"metric": {name}, "match." + key: {""}, "limit": {"1"}}
-	found, err := f.listFrom(ctx, query, f.report.First.String())
+	found, err := f.session.listFrom(ctx, query, f.report.First.String())
 	return err != nil || len(found.Series) > 0
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // shownMax is how many samples of a file --dry-run shows.
@@ -29,11 +28,10 @@ const pipePartRows = 10_000
 
 // fileRows implements inbound.ImportInput.
 type fileRows struct {
-	*session
+	session *session
 	options *importOptions
 	paths   []string
 	report  *importReport
-	target  outbound.ImportTarget
 
 	storedTags  map[string]storedTags // by metric
 	namedTags   []string              // see inbound.ImportIdentity
@@ -70,11 +68,11 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 			err = errors.Join(f.readFile(ctx, in, visit), in.Close())
 		}
 		if err != nil {
-			return f.inFile(path, err)
+			return inFile(f.session, path, err)
 		}
 	}
 	if len(f.databases) > 1 && !f.options.hasPlaceholder(relabel.DatabasePlaceholder) {
-		f.warn([]string{"equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
+		f.session.warn([]string{"equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
 			" become one; --tag 'db={database}' keeps them apart"})
 	}
 	return nil
@@ -93,7 +91,7 @@ func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
 
 func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.InputRow) error) (err error) {
 	o := f.options
-	f.noteIgnoredFor(in, o)
+	f.session.noteIgnoredFor(in, o)
 	in.progress.Step("import %s", show.Plain(in.path))
 	defer in.progress.End()
 	if in.relabeler, err = relabel.New(in.path, in.ConstantTags, o.normalizer); err != nil {
@@ -103,7 +101,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	f.extensions = in.Extensions()
 	f.doubts = append(f.doubts, in.Doubts()...)
 	for _, d := range in.Doubts() {
-		f.warnOf(f.inFile(in.path, d.Problem).Error())
+		f.session.notef("%s", show.Escape(inFile(f.session, in.path, d.Problem).Error()))
 	}
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
@@ -132,17 +130,18 @@ func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error)
 		if in.Format == formatNative {
 			each = f.eachStored
 		} else if !f.options.again && !f.options.dryRun {
-			f.notef("identical input within an hour is stored only once, even if it was deleted since; see --again")
+			f.session.notef("identical input within an hour is stored only once, even if it was deleted since; see --again")
 		}
 		if err := errors.Join(each(ctx, in, visit), in.Close()); err != nil {
-			return f.inFile(in.path, err)
+			return inFile(f.session, in.path, err)
 		}
 	}
 	return nil
 }
 
-func (f *fileRows) inFile(path string, err error) error {
-	if len(f.args) == 1 {
+// inFile adds the file to an error, if the command has several.
+func inFile(s *session, path string, err error) error {
+	if len(s.args) == 1 {
 		return err
 	}
 	return fmt.Errorf("%s: %w", path, err)
@@ -215,7 +214,7 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 	if !f.options.dryRun || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return shown.Text(f.stdout)
+	return shown.Text(f.session.stdout)
 }
 
 func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, err error) {

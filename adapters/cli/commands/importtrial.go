@@ -6,65 +6,43 @@ import (
 	"errors"
 	"io"
 	"os"
-	"reflect"
 	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// trialsMax bounds how often the files are read to complete the choices of one stop or warning.
-const trialsMax = 40
-
-// settle reads the files with each choice, and combines it with the choices of the stops that it runs into. A choice
-// that ends in another error loses its flags, and names that error instead.
-func (f *fileRows) settle(ctx context.Context, choices []guess.Choice) (settled []guess.Choice) {
-	open := slices.Clone(choices)
-	for trials := 0; len(open) > 0; trials++ {
-		c := open[0]
-		open = open[1:]
-		var err error
-		switch {
-		case c.Sets("metric") && len(f.paths) > 1: // Their series would become one.
-			settled = append(settled, guess.Choice{
-				Meaning: "name the metric with --metric; --tag 'file={file}' keeps the series of the files apart",
-			})
-			continue
-		case trials < trialsMax && f.isRereadable():
-			err = f.Try(ctx, c)
-		}
-		if further := combine(c, err); len(further) > 0 {
-			open = append(further, open...)
-			continue
-		}
-		if err != nil {
-			c = guess.Choice{Meaning: c.Meaning + ", correct or remove this first: " + err.Error()}
-		}
-		settled = append(settled, c)
+// Summary implements inbound.ImportInput.
+func (f *fileRows) Summary() inbound.ImportSummary {
+	r, o := f.report, f.options
+	keys := map[string][]string{}
+	for name, stored := range f.storedTags {
+		keys[name] = stored.keys
 	}
-	return settled
+	return inbound.ImportSummary{
+		Files:        f.paths,
+		IsRereadable: !slices.ContainsFunc(f.paths, isPipe),
+		IsDryRun:     o.dryRun,
+		IsNew:        o.again,
+		NamesIDs:     o.file.ID != "",
+		Roles:        f.roles,
+		RolesDiffer:  f.rolesDiffer,
+		Doubts:       f.doubts,
+		Extensions:   f.extensions,
+		Rows:         merge.Region{Footprint: r.Footprint, From: r.First, To: r.Last, Samples: r.Samples - r.Expired},
+		StoredTags:   keys,
+		Stored:       r.Stored(),
+		Present:      r.Present,
+		ClosedBefore: r.closed.before,
+	}
 }
 
-// combine adds to a choice each choice of the stop that it has run into.
-func combine(c guess.Choice, err error) (combined []guess.Choice) {
-	d, is := errors.AsType[*guess.DoubtError](err)
-	if !is {
-		return nil
-	}
-	for _, next := range d.Choices {
-		if both := c.With(next.Flags...); !reflect.DeepEqual(both, c) {
-			both.Meaning += ", and " + next.Meaning
-			combined = append(combined, both)
-		}
-	}
-	return combined
-}
-
-func (f *fileRows) isRereadable() bool {
-	return !slices.ContainsFunc(f.paths, func(path string) bool {
-		info, err := os.Stat(path)
-		return path == "-" || err != nil || !info.Mode().IsRegular()
-	})
+// isPipe reports whether a file cannot be read again.
+func isPipe(path string) bool {
+	info, err := os.Stat(path)
+	return path == "-" || err != nil || !info.Mode().IsRegular()
 }
 
 // Try implements inbound.ImportInput.
@@ -92,7 +70,7 @@ func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 			_ = in.Close() // only read
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
-			return f.inFile(options.Name, err)
+			return inFile(f.session, options.Name, err)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/application/importing/advice"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -31,9 +32,13 @@ type uploader struct {
 
 // New returns an Uploader for one input.
 func New(target outbound.ImportTarget, spool outbound.Spool) inbound.Uploader {
-	return uploader{target, spool, limits{
+	bounds := limits{
 		runBytes: 16 << 20, dictionaryBytes: 64 << 20, requestRows: 10_000, tiesMax: metric.BatchSamplesMax,
-	}}
+	}
+	return struct {
+		uploader
+		inbound.ImportAdviser
+	}{uploader{target, spool, bounds}, advice.New(target)}
 }
 
 // Upload implements inbound.Uploader.

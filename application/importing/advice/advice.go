@@ -1,0 +1,65 @@
+// Package advice decides what to recommend after an import has stopped or warned, and above all which deletion is
+// safe. ../DESIGN.md gives the reasons.
+package advice
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+type adviser struct{ target outbound.ImportTarget }
+
+// New returns the adviser for imports into a target.
+func New(target outbound.ImportTarget) inbound.ImportAdviser { return adviser{target} }
+
+// situation is an import that has ended.
+type situation struct {
+	inbound.ImportSummary
+
+	input  inbound.ImportInput
+	target outbound.ImportTarget
+}
+
+func (a adviser) situationOf(input inbound.ImportInput) *situation {
+	return &situation{ImportSummary: input.Summary(), input: input, target: a.target}
+}
+
+// AdviseStop implements inbound.ImportAdviser.
+func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop error) []guess.Remedy {
+	s := a.situationOf(input)
+	if s.Stored > 0 && !s.IsDryRun { // Another reading would store those rows again.
+		return nil
+	}
+	if d, is := errors.AsType[*guess.DoubtError](stop); is {
+		return guess.Remedies(s.settle(ctx, d.Choices...)...)
+	}
+	d, is := errors.AsType[*inbound.DoublingError](stop)
+	switch {
+	case !is:
+		return nil
+	case d.Doubling == inbound.TwoValues:
+		return s.twoValues(ctx)
+	case d.Doubling == inbound.OtherTags:
+		return s.otherTags(ctx, d)
+	}
+	return s.knownIDs(d)
+}
+
+// keepingRoles names the columns that a choice leaves open, since a deletion changes what is inferred. The tags of
+// events stay inferred, because named ones tell events apart.
+func (s *situation) keepingRoles(c guess.Choice) guess.Choice {
+	if s.Roles.AreFixed || s.RolesDiffer || s.Roles.ID != "" {
+		return c
+	}
+	return s.Roles.Choice(c.Meaning).With(c.Flags...)
+}
+
+// hint returns a remedy without a command.
+func hint(text string) guess.Remedy { return guess.Remedy{Choice: guess.Choice{Meaning: text}} }
+
+// onlyIfNew has no command, since --again stores the rows once more each time that it is run.
+const onlyIfNew = "only if the rows are really new: --again appends them all, each time that it is run"

@@ -1,0 +1,97 @@
+package advice
+
+import (
+	"context"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+const ifInputIsRight = "if they are the same events, and the input is right"
+
+// AdviseMatches implements inbound.ImportAdviser.
+func (a adviser) AdviseMatches(
+	input inbound.ImportInput, reply inbound.UploadReply,
+) (shared, elsewhere []guess.Remedy) {
+	s := a.situationOf(input)
+	if reply.Shared.Count > 0 {
+		shared = guess.Remedies(s.keepingBoth(reply.Shared))
+	}
+	switch m := reply.Elsewhere; {
+	case m.Count == 0:
+	case len(m.Tags) == 0 && m.Row.Value == m.Other.Value:
+		elsewhere = guess.Remedies(moving(ifInputIsRight))
+	default:
+		elsewhere = guess.Remedies(s.keepingBoth(m))
+	}
+	return shared, elsewhere
+}
+
+// twoValues returns the way to import rows without their IDs, unless some of them may be stored with those.
+func (s *situation) twoValues(ctx context.Context) []guess.Remedy {
+	if !s.Roles.IsTable() || !s.NamesIDs {
+		return nil
+	}
+	if count, err := s.target.Count(ctx, selectionOf(&s.Rows, nil)); count > 0 || err != nil {
+		return nil
+	}
+	items := s.Roles.Choice("if the rows are items that all count")
+	return guess.Remedies(items.With(guess.Flag{Name: "id"}, guess.Flag{Name: "replace"}))
+}
+
+// knownIDs returns the remedies for rows whose IDs are stored, or in another file, with other tags or times.
+func (s *situation) knownIDs(d *inbound.DoublingError) []guess.Remedy {
+	m := d.Matches
+	both := guess.Remedy{Choice: s.keepingBoth(m)}
+	switch {
+	case m.Other.Source != inbound.StoredSource:
+		return append(s.oneByOne(m), both)
+	case d.Doubling == inbound.KnownID:
+		return append(s.ignoringNewTags(m), guess.Remedy{Choice: moving(ifInputIsRight)}, both)
+	}
+	return append(s.ignoringNewTags(m), both,
+		hint("only if you know that they are the same events: delete the stored ones with rm --id, and import again"))
+}
+
+func moving(meaning string) guess.Choice {
+	return guess.NewChoice(meaning+" (--move deletes the stored copies)", "move", "true")
+}
+
+// oneByOne returns the imports with which each file moves the events of those before it, unless the values differ.
+func (s *situation) oneByOne(m inbound.Matches) (remedies []guess.Remedy) {
+	if m.Row.Value != m.Other.Value {
+		return nil
+	}
+	for _, file := range s.Files {
+		remedies = append(remedies, guess.Remedy{Choice: moving("if each file updates those before it"), File: file})
+	}
+	return remedies
+}
+
+// ignoringNewTags returns the way to ignore the columns that a file has gained, unless the values differ.
+func (s *situation) ignoringNewTags(m inbound.Matches) []guess.Remedy {
+	stored := s.StoredTags[m.Row.Series.Name().String()]
+	isOld := func(key string) bool { return slices.Contains(stored, key) || !slices.Contains(s.Roles.Tags, key) }
+	if len(m.Tags) == 0 || slices.ContainsFunc(m.Tags, isOld) || m.Row.Value != m.Other.Value {
+		return nil
+	}
+	return guess.Remedies(s.Roles.WithoutTags(m.Tags...).Choice("to keep the stored series"))
+}
+
+// keepingBoth returns the way to keep both events of a match.
+func (s *situation) keepingBoth(m inbound.Matches) guess.Choice {
+	const meaning = "if they are different events"
+	isShared := func(key string) bool {
+		_, inRow := m.Row.Series.Tags().Get(key)
+		_, inOther := m.Other.Series.Tags().Get(key)
+		return inRow && inOther
+	}
+	switch {
+	case !slices.ContainsFunc(m.Tags, isShared):
+		return guess.Choice{Meaning: onlyIfNew}
+	case !s.Roles.IsTable():
+		return s.Roles.WithTags(m.Tags...).Choice(meaning)
+	}
+	return s.Roles.Choice(meaning)
+}
