@@ -1,0 +1,163 @@
+package advice_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/application/importing/advice"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// parse returns the table with these text columns and flags. Each word of lines is day,cost,cells…
+func parse(columns, lines string, flags ...string) (t table) {
+	t.columns = strings.Fields(columns)
+	for word := range strings.FieldsSeq(lines) {
+		l, cells := line{cells: map[string]string{}}, strings.Split(word, ",")
+		must(fmt.Sscan(cells[0]+" "+cells[1], &l.day, &l.cost))
+		for i, column := range t.columns {
+			l.cells[column] = cells[2+i]
+		}
+		t.lines = append(t.lines, l)
+	}
+	for _, flag := range flags {
+		words := strings.Fields(flag)
+		t = t.with(guess.Flag{Name: words[0], Values: words[1:]})
+	}
+	return t
+}
+
+// describe returns a line for each remedy.
+func describe(remedies []guess.Remedy) string {
+	var lines []string
+	for _, r := range remedies {
+		text := r.Meaning + ":"
+		if d := r.Deletion; d != nil {
+			text += fmt.Sprintf(" delete %d of %v in days %d-%d;", d.Samples, d.Tags, d.From/day, d.To/day)
+		}
+		if r.Obstacle != "" {
+			text += " not, because " + r.Obstacle + ";"
+		}
+		for _, flag := range r.Flags {
+			text += " --" + flag.Name + "=" + strings.Join(flag.Values, ",")
+		}
+		lines = append(lines, strings.TrimSpace(text+" "+r.File))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// expect checks that each remedy has its wanted text.
+func expect(t *testing.T, remedies []guess.Remedy, want ...string) {
+	t.Helper()
+	isRight := len(remedies) == len(want)
+	for i := range min(len(remedies), len(want)) {
+		isRight = isRight && strings.Contains(describe(remedies[i:i+1]), want[i])
+	}
+	if !isRight {
+		t.Errorf("got\n%s\nwant\n%s", describe(remedies), strings.Join(want, "\n"))
+	}
+}
+
+func TestStops(t *testing.T) {
+	f := func(stored, input table, want ...string) {
+		t.Helper()
+		remedies, _ := (&server{samples: stored.rows()}).imports(t.Context(), input)
+		expect(t, remedies, want...)
+	}
+	const source, again = "--tag source=south", "--again"
+
+	// Other tags.
+	plain := parse("kind", "1,5,a 2,6,a")
+	owned := parse("kind owner", "1,5,a,red 2,6,a,blue")
+	f(plain, owned, "stored series: --tag=kind --value=cost",
+		"add the tags owner: delete 2 of [{kind a}] in days 1-2; --tag=kind,owner --value=cost", source, again)
+	f(owned, plain, "reads them: delete 2 of [{kind a}] in days 1-2; --tag=kind --value=cost", source, again)
+	f(parse("kind", "1,5,a 2,6,a", "tag shop=north"), plain,
+		"--tag=kind,shop=north", "delete the first import with rm", source, again)
+	orders := parse("order", "1,5,x 2,6,y")
+	events := parse("order", "1,5,x 2,6,y", "id order")
+	f(events, orders, "stored series: --tag= --value=cost --id=order", source, again)
+	f(events, parse("kind", "1,5,a 2,6,a"), "name their column with --id", source, again)
+
+	// IDs.
+	items := parse("order", "1,5,x 1,6,x", "id order")
+	f(table{}, items, "items that all count: --tag= --value=cost --id= --replace=")
+	f(events, items)
+	open := parse("order status", "1,5,x,open", "id order")
+	f(open, parse("order status", "1,5,x,paid", "id order"), "--move=true", "different events: --tag=status")
+	f(open, parse("order status", "1,7,x,paid", "id order"), "different events: --tag=status", "rm --id")
+	f(open, parse("order status channel", "1,5,x,open,web", "id order"),
+		"stored series: --tag=status --value=cost", "--move=true", again)
+
+	// Warnings.
+	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"), "different events: --tag=status")
+	f(open, parse("order status", "0,1,y,open 2,5,x,open", "id order"), "--move=true")
+	f(open, parse("order status", "0,1,y,open 2,7,x,open", "id order"), again)
+}
+
+func TestEventsInTwoFiles(t *testing.T) {
+	s := &server{}
+	input := parse("order status", "1,5,x,open 1,5,x,paid", "id order")
+	input.server = s
+	input.change = func(s *inbound.ImportSummary) { s.Files = []string{"old.csv", "new.csv"} }
+	stop := &inbound.DoublingError{
+		Doubling: inbound.KnownID,
+		Matches:  inbound.Matches{Count: 1, Row: input.rows()[1], Other: input.rows()[0], Tags: []string{"status"}},
+	}
+	expect(t, advice.New(s).AdviseStop(t.Context(), input, stop),
+		"--move=true old.csv", "--move=true new.csv", "different events")
+	stop.Matches.Row.Value++
+	expect(t, advice.New(s).AdviseStop(t.Context(), input, stop), "different events")
+}
+
+func TestObstaclesToADeletion(t *testing.T) {
+	f := func(s *server, change func(*inbound.ImportSummary), want string) {
+		t.Helper()
+		input := parse("kind", "1,5,a 2,6,b")
+		input.change = func(summary *inbound.ImportSummary) {
+			summary.Doubts = []guess.Doubt{{Choices: []guess.Choice{guess.NewChoice("local", "time-zone", "+01:00")}}}
+			change(summary)
+		}
+		remedies, _ := s.imports(t.Context(), input)
+		expect(t, remedies, want)
+	}
+	same := func(*inbound.ImportSummary) {}
+	f(&server{}, same, "local: delete 2 of [] in days 1-2; --tag=kind --value=cost --time-zone=+01:00")
+	f(&server{samples: parse("kind", "1,7,c").rows()}, same, "delete 2 of [{kind a} {kind b}]")
+	f(&server{samples: parse("kind", "1,7,b").rows()}, same, "select 3 samples, of which the input has 2")
+	f(&server{countErr: errors.New("forbidden")}, same, "cannot be counted: forbidden")
+	f(&server{}, func(s *inbound.ImportSummary) { s.ClosedBefore = new(2 * day) }, "closed for the archive")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsRereadable = false }, "cannot be repeated")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsNew = true }, "cannot be repeated")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun = true }, "local: --tag=kind")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun, s.Present = true, 1 }, "this is a dry run")
+}
+
+func TestOneCommandSettlesAllDoubts(t *testing.T) {
+	doubt := func(choices ...guess.Choice) error {
+		return &guess.DoubtError{Doubt: guess.Doubt{Problem: errors.New("unclear"), Choices: choices}}
+	}
+	s := &server{}
+	input := table{server: s, try: func(c guess.Choice) error {
+		switch {
+		case c.Flags[0].Values[0] == "Shipped":
+			return errors.New("line 3 has no time")
+		case !c.Sets("metric"):
+			return doubt(guess.NewChoice("to name it", "metric", "bill"))
+		}
+		return nil
+	}}
+	stop := doubt(guess.NewChoice("if ordered", "time", "Ordered"), guess.NewChoice("if shipped", "time", "Shipped"))
+	f := func(change func(*inbound.ImportSummary), want ...string) {
+		t.Helper()
+		input.change = change
+		expect(t, advice.New(s).AdviseStop(t.Context(), input, stop), want...)
+	}
+	const broken = "if shipped, correct or remove this first: line 3 has no time:"
+	f(nil, "if ordered, and to name it: --time=Ordered --metric=bill", broken)
+	f(func(s *inbound.ImportSummary) { s.Files = []string{"a", "b"} }, "file={file}", broken)
+	f(func(s *inbound.ImportSummary) { s.IsRereadable = false }, "--time=Ordered", "--time=Shipped")
+	f(func(s *inbound.ImportSummary) { s.Stored = 1 })
+}
