@@ -187,7 +187,7 @@ func TestGoldenAggregate(t *testing.T) {
 	f("metric=cpu_usage&group_by=host&from=2030-01-01T00:00:00Z")
 	f("")
 	f("metric=")
-	f("metric=a&from=yesterday")
+	f("metric=a&from=noon")
 	f("metric=a&from=2024-08-02T00:00:00Z&to=2024-08-01T00:00:00Z")
 	f("metric=a&agg=min,min")
 	f("metric=a&window=1y")

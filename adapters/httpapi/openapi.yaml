@@ -1859,8 +1859,8 @@ components:
     password: {type: apiKey, in: query, name: p, description: "The token, as InfluxDB 1.x clients send it"}
 
   parameters:
-    from: {name: from, in: query, schema: {type: string}, description: "Inclusive: 2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -6h, now-1d or a Unix time such as 1764239400"}
-    to: {name: to, in: query, schema: {type: string}, description: "Inclusive, in the same formats as from"}
+    from: {name: from, in: query, schema: {type: string}, description: "Inclusive: 2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -6h, now-1d, -1mo, today, yesterday, a rounding such as now/w or now-1M/M, or a Unix time such as 1764239400"}
+    to: {name: to, in: query, schema: {type: string}, description: "Inclusive, in the same formats as from. A date, a word or a rounding means the last instant of its period"}
     tags:
       name: tags
       in: query

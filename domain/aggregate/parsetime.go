@@ -16,6 +16,9 @@ import (
 const timeForm = "a time such as 2025-11-27T10:30:00Z, 2025-11-27 10:30 or 2025-11-27 (in UTC without an offset), " +
 	"the seconds, ms, µs or ns since 1970, or a time before now such as -1h or now-7d"
 
+// timeFormIn adds what only ParseTimeIn accepts.
+const timeFormIn = timeForm + ", or one by the calendar such as today, yesterday, -1mo or now-1M/M"
+
 var errInvalidTime = errors.New("no form of a time matches")
 
 // ParseTime parses a time in the formats that users type and files contain:
@@ -28,13 +31,17 @@ var errInvalidTime = errors.New("no form of a time matches")
 //
 // Ambiguous input is rejected. The error names the field and the possible interpretations.
 func ParseTime(field, text string, now time.Time, latest bool) (metric.Timestamp, error) {
+	return parseTime(field, text, now, latest, timeForm)
+}
+
+// parseTime is ParseTime. form is what its error expects of a string that resembles no time.
+func parseTime(field, text string, now time.Time, latest bool, form string) (metric.Timestamp, error) {
 	if at, ok := parseCommonTime(text); ok {
 		return at, nil
 	}
 	text = strings.TrimSpace(text)
 	at, err := parseLooseTime(text, now, latest)
 	if err != nil {
-		form := timeForm
 		switch candidates := interpretations(text); len(candidates) {
 		case 0:
 		case 1:
@@ -47,9 +54,16 @@ func ParseTime(field, text string, now time.Time, latest bool) (metric.Timestamp
 	return at, nil
 }
 
-// ParseTimeIn is like ParseTime, but interprets dates and times without an offset in the given time zone.
+// ParseTimeIn is like ParseTime, but interprets dates and times without an offset in the given time zone. It also
+// accepts times by that zone's calendar, which files do not contain:
+//
+//   - months, quarters or years before now, such as -1mo and now-1y; a day that the month lacks becomes its last
+//   - today, yesterday, and Grafana's roundings such as now/d and now-1M/M: the period's first instant, or its last
 func ParseTimeIn(field, text string, now time.Time, latest bool, zone Zone) (metric.Timestamp, error) {
-	at, err := ParseTime(field, text, now, latest)
+	if at, ok := parseCalendarTime(strings.TrimSpace(text), now.UnixMicro(), latest, zone); ok {
+		return metric.NewTimestamp(at)
+	}
+	at, err := parseTime(field, text, now, latest, timeFormIn)
 	if err != nil || len(zone.shifts) == 0 || !isLocalTime(strings.TrimSpace(text)) {
 		return at, err
 	}
@@ -70,10 +84,10 @@ func ParseZonedTime(text string) (at metric.Timestamp, ok bool) {
 	return at, err == nil
 }
 
-// IsRelativeTime reports whether text, which ParseTime accepts, is now or a duration before it.
+// IsRelativeTime reports whether text, which ParseTimeIn accepts, depends on the current time.
 func IsRelativeTime(text string) bool {
 	text = strings.TrimSpace(text)
-	return strings.HasPrefix(text, "now") || strings.HasPrefix(text, "-")
+	return strings.HasPrefix(text, "now") || strings.HasPrefix(text, "-") || dayWords[text] != ""
 }
 
 // isLocalTime reports whether text, which ParseTime accepts, is a date or wall-clock time without an offset.

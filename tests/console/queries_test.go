@@ -48,7 +48,9 @@ func typedTimes(t *testing.T, u *user) {
 		"2026-12-22T10:30:15.25Z", "2026-12-22 10:30+02:00",
 		"20261222", "2026-12", "2026", "2024-02-29", "1764239400", "1764239400.5", "1764239400000", "1764239400000000",
 		"1764239400000000000", "0", "2026-06-15 00:00", "2026-12-22T10:30 UTC",
-		"", "x", "-0h", "-3", "+3d", "-1mo", "12:30", "2026-13-01", "2026-02-30", "2026-12-22T25:00", "22.12.2026",
+		"today", " yesterday", "-1mo", "now-10M", "-2Q", "-100y", "now/s", "now/h", "now/w", "now/Q", "now-1M/M", "-0y/y",
+		"now-59d/d", "now-60d/d", "now-9w/w", "now-11h/d", "now-90d/h", "-101y", "now/2d", "now/", "today/d", "toString",
+		"", "x", "-0h", "-3", "+3d", "12:30", "2026-13-01", "2026-02-30", "2026-12-22T25:00", "22.12.2026",
 		"12/22/2026", "123456", "202612221030", "2026-12-22T10:30:15.1234567890",
 	}
 	for _, name := range []string{"UTC", "Europe/Rome", "America/New_York", "Asia/Kolkata"} {
@@ -141,6 +143,9 @@ func TestTimeAndZoneAreChosen(t *testing.T) {
 	u.press(kb.Enter)
 	u.await("document.querySelector('[name=to]').value === 'now'")
 	u.write("[name=from]", "yesterday")
+	u.press(kb.Enter)
+	u.await("location.hash.includes('from=yesterday') && document.querySelector('[name=from]').value === 'yesterday'")
+	u.write("[name=from]", "noon")
 	u.press(kb.Enter)
 	u.await("document.querySelector('[name=from]').validationMessage.startsWith('Write 2026-12-22')")
 }

@@ -45,7 +45,8 @@ func (a aggregateResponse) all() []groupResponse {
 
 // addRangeFlags adds --from and --to.
 func (c *factory) addRangeFlags(cmd *cobra.Command) {
-	const examples = "2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -1h, or a Unix timestamp"
+	const examples = "2025-11-27T10:30:00Z, 2025-11-27 10:30, 2025-11-27, 2025, -1h, -1mo, today, now-1M/M, " +
+		"or a Unix timestamp"
 	cmd.Flags().StringVar(&c.flags.from, "from", "", "only samples from this `time` on: "+examples)
 	cmd.Flags().StringVar(&c.flags.to, "to", "", "only samples up to this `time`")
 }
@@ -77,11 +78,11 @@ func (s *session) filter() (url.Values, error) {
 		if query.Has("from") {
 			return nil, fault.Field("--since", "is given with --from", "one of them")
 		}
-		if span := strings.TrimPrefix(since, "-"); isSpan(span) {
+		if span := strings.TrimPrefix(since, "-"); isTime("-" + span) {
 			since = "-" + span
-		} else if _, err := aggregate.ParseTime("--since", since, time.Time{}, false); err != nil {
+		} else if !isTime(since) {
 			return nil, fault.Field("--since", "is "+since,
-				"a span such as 30m, 1h or 7d, or a time such as 2025-11-27")
+				"a span such as 30m, 1h or 7d, or a time such as 2025-11-27 or today")
 		}
 		query.Set("from", since)
 		if err := s.cmd.Flags().Set("from", since); err != nil {
@@ -103,8 +104,9 @@ func (s *session) addTags(query url.Values) error {
 	return nil
 }
 
-func isSpan(text string) bool {
-	_, err := aggregate.ParseWindow(text)
+// isTime reports whether --from accepts text.
+func isTime(text string) bool {
+	_, err := aggregate.ParseTimeIn("", text, time.Unix(0, 0), false, aggregate.Zone{})
 	return err == nil
 }
 
@@ -129,7 +131,7 @@ func (c *factory) query() *cobra.Command {
 	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
 		", p50 to p99.99; default: avg,min,max,count")
 	flags.String("window", "", "one result per window of this `duration`, such as 5m, 1h, 1d, 1w, 1mo or 1y")
-	c.addZoneFlag(cmd, "calendar windows and of times without an offset")
+	c.addZoneFlag(cmd, "calendar windows, of days such as today, and of times without an offset")
 	flags.BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: write days as 2025-11-27, and other times without an offset, which spreadsheets read as dates")
 	flags.StringVar(&o.by, "by", "", "group by these comma-separated `tags`")

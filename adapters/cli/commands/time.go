@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -14,7 +13,7 @@ import (
 // parseTime parses the value of a time flag the way the server parses its parameters.
 func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
 	var now time.Time
-	if strings.HasPrefix(value, "-") || strings.HasPrefix(value, "now") {
+	if aggregate.IsRelativeTime(value) {
 		if now, err = s.Now(ctx); err != nil {
 			return 0, err
 		}

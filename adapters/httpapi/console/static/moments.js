@@ -1,21 +1,23 @@
 // Times as people type them. The API reads the same ones.
 
+import { readCalendarTime } from "./calendartime.js";
 import { shownAt, whenShown } from "./zone.js";
 
 const spans = { ms: 1, s: 1e3, m: 60e3, h: 3600e3, d: 86400e3, w: 7 * 86400e3 };
 const clock = /^(\d{4})(-?)(\d\d)\2(\d\d)(?:[Tt]| +)(\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)? ?(?:(Z|z|UTC|GMT)|([+-])(\d\d)(?::?(\d\d))?)?$/;
 
 // isMoving reports whether a time is relative to now.
-export const isMoving = (text) => /^\s*(now|-)/.test(text);
+export const isMoving = (text) => /^\s*(now|-|today|yesterday)/.test(text);
 
-// readMoment returns milliseconds since 1970, or NaN for what is no time. now-7d, -1h, days, months and years count; of those
-// latest takes the last moment. Without an offset, times are of the zone in use.
+// readMoment returns milliseconds since 1970, or NaN for what is no time. now-7d, -1h, and periods such as 2026-12
+// or today count; of those latest takes the last moment. Without an offset, times are of the zone in use.
 export function readMoment(text, now, latest = false) {
   const wanted = text.trim();
   if (wanted === "now") return now;
   const before = /^(?:now)?-(\d+)(ms|[smhdw])$/.exec(wanted);
   if (before !== null) return before[1] > 0 ? now - before[1] * spans[before[2]] : NaN;
-  return [readClock, readCalendar, readEpoch].map((read) => read(wanted, latest)).find((ms) => ms !== null) ?? NaN;
+  return readCalendarTime(wanted, now, latest) ??
+    [readClock, readCalendar, readEpoch].map((read) => read(wanted, latest)).find((ms) => ms !== null) ?? NaN;
 }
 
 function readClock(text) {

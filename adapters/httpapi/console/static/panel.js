@@ -74,7 +74,7 @@ export class Panel {
   showRange(shown) {
     const { from, to } = range(this.query);
     const start = this.query.from || `-${this.query.span}`;
-    const endsNow = start.startsWith("-") && this.query.to === "";
+    const endsNow = start.startsWith("-") && isRelative(this.query) && this.query.to === "";
     const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
     this.ownRange.textContent = shown && !isOpen(this.query) ? text : "";
   }

@@ -1,6 +1,7 @@
 // The queries of a chart. They are stored entirely in the URL, so that a link shows the same chart.
 
 import { url } from "./api.js";
+import { isPeriod } from "./calendartime.js";
 import { milliseconds, units } from "./format.js";
 import { functionFor, groupedFunctions, labelOf } from "./functions.js";
 import { oneLine } from "./lexer.js";
@@ -65,6 +66,7 @@ export const hasRange = ({ hasSpan, from, to }) => hasSpan || from !== "" || to 
 // dependsOnZone reports whether a chart may have other values in another time zone. An automatic window also depends
 // on the samples and on the reader's screen, so the length of the range decides for it.
 export function dependsOnZone(chart) {
+  if ([chart.from, chart.to].some(isPeriod)) return true;
   if (!queries(chart).some(hasWindows)) return false;
   if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
   const { from, to } = range(chart);

@@ -1,6 +1,7 @@
 // The time range of a chart.
 
 import { now } from "./api.js";
+import { isPeriod } from "./calendartime.js";
 import { milliseconds, units } from "./format.js";
 import { isMoving, readMoment } from "./moments.js";
 
@@ -22,8 +23,8 @@ export const isOpen = ({ from, to, span }) => span === "all" && (from === "" || 
 // moves reports whether the time range is relative to now.
 export const moves = ({ from, to }) => [from, to].every((text) => text === "" || isMoving(text));
 
-// isRelative reports whether a query has no fixed start.
-export const isRelative = (query) => query.relative ?? moves({ from: query.from, to: "" });
+// isRelative reports whether a query starts at an arbitrary time, as with -7d, and not with a date or today.
+export const isRelative = (query) => query.relative ?? (moves({ from: query.from, to: "" }) && !isPeriod(query.from));
 
 export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
 

@@ -92,7 +92,7 @@ function end(chart, name, label, go) {
     const text = input.value.trim();
     const ms = readMoment(text, now(), name === "to");
     const isValid = text === "" || text === usual || Number.isFinite(ms);
-    input.setCustomValidity(isValid ? "" : "Write 2026-12-22, 2026-12-22 10:30, -3d, or now");
+    input.setCustomValidity(isValid ? "" : "Write 2026-12-22, 2026-12-22 10:30, -3d, -1mo, today, now-1M/M, or now");
     if (!input.reportValidity()) return;
     go(withEnd(chart, name, text === usual ? "" : text, ms));
   };
