@@ -41,6 +41,9 @@ var definitions = sync.OnceValue(func() map[string]string {
 	return all
 })
 
+// IsBuiltIn reports whether Load has DuckDB's rules for a name in exactly this spelling.
+func IsBuiltIn(name string) bool { return definitions()[name] != "" }
+
 // Load is time.LoadLocation with DuckDB's rules. A name that DuckDB lacks is left to the machine, since SQL cannot
 // contradict it.
 func Load(name string) (*time.Location, error) {

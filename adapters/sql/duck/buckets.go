@@ -32,31 +32,60 @@ var formatUnits = map[string]int64{"S": second, "M": minute, "HIp": hour, "aAbBd
 // datePatterns matches the formats of to_char that show only the date.
 var datePatterns = regexp.MustCompile(`(?i)^([YDWQ ,./-]|MM|I[YWD]|FM|Mon(th)?|Day|"\w*")+$`)
 
-// bucketWidth reports whether an expression is a function of time that is constant within windows of some width, and
-// returns that width. It divides a day, so the windows are aligned to midnight, as all of DuckDB's buckets are.
-func (p *pushdown) bucketWidth(n node) (width int64, is bool) {
+// bucket describes the windows within which a function of time is constant.
+type bucket struct {
+	width  int64  // divides a day, so the windows are aligned to midnight, as all of DuckDB's buckets are
+	daysIn string // a zone other than UTC, if the function is also constant within each of its days
+}
+
+// asBucket reports whether an expression is a function of time that is constant within windows, and returns these.
+func (p *pushdown) asBucket(n node) (_ bucket, is bool) {
 	of, width := p.bucketOf(n)
-	zone := p.constants.zone
+	zone, isLocal := p.constants.zone, true
 	switch name, arguments := operation(of); {
 	case n.text(keyFunctionName) == "date_trunc/3":
 		zone = stringOf(n.item(keyChildren, 2))
-	case len(arguments) != 2:
-	case name == "local_time":
+	case len(arguments) == 2 && name == "local_time":
 		of, zone = arguments[0], stringOf(arguments[1])
-	case name == atTimeZone && p.constants.instants:
+	case len(arguments) == 2 && name == atTimeZone && p.constants.instants:
 		of, zone = arguments[1], stringOf(arguments[0])
+	default:
+		isLocal = !ignoresSessionZone[bucketName(n)]
 	}
 	if width == 0 || !p.isColumn(of, columnTime) {
-		return 0, false
+		return bucket{}, false
 	}
 	if zone == zoneUTC {
-		return width, true
+		return bucket{width: width}, true
 	}
 	offsets, known := p.constants.offsets(zone)
 	if known && !slices.Contains(p.zones, zone) {
 		p.zones = append(p.zones, zone)
 	}
-	return gcd(gcd(width, hour), offsets), known
+	b := bucket{width: gcd(gcd(width, hour), offsets)}
+	if width == day && isLocal {
+		b.daysIn = zone
+	}
+	return b, known
+}
+
+// ignoresSessionZone has the bucket functions that count from a fixed instant, and not by the session's calendar.
+var ignoresSessionZone = setOf("time_bucket date_bin floor")
+
+// addBucket narrows the requested windows, so that they fit into one more bucket.
+func (p *pushdown) addBucket(b bucket) {
+	if p.request.Window == 0 {
+		p.request.DaysIn = b.daysIn
+	} else if p.request.DaysIn != b.daysIn {
+		p.request.DaysIn = ""
+	}
+	p.request.Window = gcd(p.request.Window, b.width)
+}
+
+// bucketName returns the name of a called function, without the overload of PostgreSQL's dialect.
+func bucketName(call node) string {
+	name, _, _ := strings.Cut(strings.ToLower(call.text(keyFunctionName)), "(")
+	return name
 }
 
 // bucketOf returns the argument of a bucket function, and the width of the windows within which it does not change. For
@@ -65,8 +94,7 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 	if n.text(keyClass) == "CAST" && n.child(keyCastType).text(keyID) == "DATE" {
 		return n.child(keyChild), day
 	}
-	name, arguments := strings.ToLower(n.text(keyFunctionName)), nodes(n.list(keyChildren))
-	name, _, _ = strings.Cut(name, "(") // an overload of PostgreSQL's dialect
+	name, arguments := bucketName(n), nodes(n.list(keyChildren))
 	switch {
 	case n.text(keyClass) != "FUNCTION" || !isPlainCall(n):
 	case len(arguments) == 1 && name == "floor":

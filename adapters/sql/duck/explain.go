@@ -92,7 +92,9 @@ func partialsStep(a *wire.Aggregate, samples string, rows int64) step {
 	if len(a.GroupBy) > 0 {
 		text += " by (" + strings.Join(a.GroupBy, ", ") + ")"
 	}
-	if a.Window > 0 {
+	if a.DaysIn != "" {
+		text += " in the days of " + a.DaysIn
+	} else if a.Window > 0 {
 		text += fmt.Sprint(" in windows of ", time.Duration(a.Window)*time.Microsecond)
 	}
 	return step{"pushdown", fmt.Sprintf("%s: %d rows", text, rows)}

@@ -185,8 +185,8 @@ func (p *pushdown) visit(value any, in clause) {
 
 // visitExpression checks that an expression has the same value for all samples of a partial, or merges partials.
 func (p *pushdown) visitExpression(n node, in clause) {
-	if width, is := p.bucketWidth(n); is {
-		p.request.Window = gcd(p.request.Window, width)
+	if b, is := p.asBucket(n); is {
+		p.addBucket(b)
 		return
 	}
 	name := strings.ToLower(n.text(keyFunctionName))

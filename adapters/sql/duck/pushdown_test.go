@@ -17,8 +17,10 @@ func TestPushdownRequests(t *testing.T) {
 		"SELECT host, last(value ORDER BY time) FROM cpu GROUP BY 1":      "[last last_time] by [host] every 0",
 		"SELECT hour(time), time::DATE FROM cpu GROUP BY 1, 2":            "[] by [] every 3600000000",
 		"SELECT DISTINCT strftime(time, '%d.%-m. %H:%M') FROM cpu":        "[] by [] every 60000000",
-		"SELECT DISTINCT local_time(time, 'Europe/Rome')::DATE FROM cpu":  "[] by [] every 3600000000",
-		"SELECT DISTINCT local_time(time, 'Asia/Kolkata')::DATE FROM cpu": "[] by [] every 1800000000",
+		"SELECT DISTINCT local_time(time, 'Europe/Rome')::DATE FROM cpu":  "[] by [] every 3600000000 Europe/Rome",
+		"SELECT DISTINCT hour(local_time(time, 'Asia/Kolkata')) FROM cpu": "[] by [] every 1800000000",
+
+		"SELECT DISTINCT time::DATE, local_time(time, 'Europe/Rome')::DATE FROM cpu": "[] by [] every 3600000000",
 
 		"SELECT time_bucket('14m', time) AS time FROM cpu GROUP BY 1 ORDER BY time": "[] by [] every 120000000",
 		"SELECT max(value) AS value FROM cpu HAVING value > 1":                      "[max] by [] every 0",
@@ -38,7 +40,7 @@ func TestPushdownRequests(t *testing.T) {
 			continue
 		}
 		a := s.aggregates[0]
-		request := fmt.Sprint(a.Measures, " by ", a.GroupBy, " every ", a.Window)
+		request := strings.TrimSpace(fmt.Sprint(a.Measures, " by ", a.GroupBy, " every ", a.Window, " ", a.DaysIn))
 		if a.Comparison != 0 {
 			request += fmt.Sprint(" ", a.Comparison, " ", a.Constant)
 		}

@@ -115,6 +115,10 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 	var series []wire.Series
 	for _, p.request.Select = range selected.reads(t.metric) {
 		response, err := r.do(wire.Request{Aggregate: &p.request, BytesMax: r.heldBytesLeft.Load()})
+		if err == nil && response.Declined == wire.NoLocalDays && p.request.DaysIn != "" {
+			p.request.DaysIn = ""
+			return r.pushDown(query, p, t)
+		}
 		if err != nil || response.Declined != "" {
 			t.obstacle = "the partials exceed a limit: " + response.Declined
 			return err
@@ -127,10 +131,12 @@ func (r *run) pushDown(query node, p *pushdown, t *table) error {
 	if err != nil {
 		return err
 	}
-	aligned, err := r.alignedInZones(function, p.request.Window, p.zones)
-	if !aligned {
-		t.obstacle = "a time zone had an unusual offset"
-		return err
+	if p.request.DaysIn == "" {
+		aligned, err := r.alignedInZones(function, p.request.Window, p.zones)
+		if !aligned {
+			t.obstacle = "a time zone had an unusual offset"
+			return err
+		}
 	}
 	t.partials = partials
 	r.steps = append(r.steps, partialsStep(&p.request, selected.describe(t.metric), partials.rows))

@@ -29,10 +29,16 @@ func (c *session) sendPartials(
 	if err == nil {
 		result, err = c.source.Aggregate(ctx, query)
 	}
+	if err != nil && a.DaysIn != "" && lacksLocalDays(err) {
+		return wire.NoLocalDays, nil
+	}
 	if err != nil {
 		return decline(err)
 	}
 	defer result.Release()
+	if a.DaysIn != "" && !hasWholeDates(&result, a.DaysIn) {
+		return wire.NoLocalDays, nil
+	}
 	b := newPartialsBuilder(a, query)
 	for r := result.Read(); r.NextGroup(); {
 		group := b.group(r)
@@ -70,10 +76,17 @@ func specOf(a *wire.Aggregate) (spec aggregate.QuerySpec, err error) {
 	spec = aggregate.QuerySpec{
 		Metric: selector.Metric, Matchers: selector.Matchers, Range: selector.Range, GroupBy: a.GroupBy,
 	}
-	if spec.Window, err = aggregate.WindowOf(a.Window); err == nil && a.Comparison != 0 {
+	if spec.Window, err = windowOf(a); err == nil && a.Comparison != 0 {
 		spec.Where, err = aggregate.NewWhere(a.Comparison, a.Constant)
 	}
 	return spec, err
+}
+
+func windowOf(a *wire.Aggregate) (aggregate.Window, error) {
+	if a.DaysIn != "" {
+		return localDays(a.DaysIn)
+	}
+	return aggregate.WindowOf(a.Window)
 }
 
 // queryOf returns the query for partial aggregates. Its first aggregation is the minimum.

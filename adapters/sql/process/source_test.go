@@ -17,6 +17,16 @@ type source struct {
 	results                       int      // series of 10,000 points that PromQL returns
 	warnings                      []string // of PromQL
 	warn                          func([]string)
+
+	series          []rawdata.Series // in place of the two
+	calendarFailure error            // of aggregations with calendar windows
+}
+
+func (s source) allSeries() []rawdata.Series {
+	if s.series != nil {
+		return s.series
+	}
+	return cpuSeries()
 }
 
 func cpuSeries() (series []rawdata.Series) {
@@ -40,7 +50,7 @@ func (source) TagKeys(_ context.Context, name metric.Metric) ([]string, bool, er
 func (source) Count(context.Context, rawdata.Selector) (int64, error) { return 12, nil }
 
 func (s source) Scan(rawdata.Selector) outbound.SampleScan {
-	return &scan{pages: cpuSeries(), failure: s.scanFailure}
+	return &scan{pages: s.allSeries(), failure: s.scanFailure}
 }
 
 // scan fails after its first page, if at all.
@@ -62,13 +72,16 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 	if s.aggregateFailure != nil {
 		return none, s.aggregateFailure
 	}
+	if _, _, _, is := query.Query.Window().Calendar(); is && s.calendarFailure != nil {
+		return none, s.calendarFailure
+	}
 	search := aggregate.NewSearch(query)
 	q, _, err := search.Next()
 	if err != nil {
 		return none, err
 	}
 	b := aggregate.NewBuilder(q)
-	for _, series := range cpuSeries() {
+	for _, series := range s.allSeries() {
 		fold, err := b.Fold(series.Series)
 		for _, c := range series.Columns {
 			for i := c.From(0, int64(q.Range().From())); err == nil && i < c.Len(); i++ {

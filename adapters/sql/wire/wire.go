@@ -115,8 +115,12 @@ type Aggregate struct {
 	Constant   float64
 	GroupBy    []string
 	Window     int64     // in microseconds; 0: none
+	DaysIn     string    // a time zone whose days are the windows, in place of Window; see NoLocalDays
 	Measures   []Measure // what Series.Measures has, in this order
 }
+
+// NoLocalDays is the Response.Declined of an Aggregate that is possible only without DaysIn.
+const NoLocalDays = "no_local_days"
 
 // Newest requests the times of the newest samples of each group, as outbound.NewestRequest does.
 type Newest struct {
