@@ -123,6 +123,38 @@ func TestBehindNginx(t *testing.T) {
 	t.Run("links in notifications", func(t *testing.T) { linksThroughProxy(t, client) })
 }
 
+// TestOtherOrigin writes and reads from a page of another site, with the directives of docs/access.md.
+func TestOtherOrigin(t *testing.T) {
+	nodetest.Long(t)
+	nginx := tool.Find(t, "nginx", "nginx-light")
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, "<!doctype html><p>Shop")
+	}))
+	t.Cleanup(site.Close)
+	document, err := os.ReadFile("../../docs/access.md")
+	block := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(document)
+	if err != nil || block == nil {
+		t.Fatalf("docs/access.md has no directives: %v", err)
+	}
+	address, err := fleet.FreeAddress(t.Context(), "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := serve(t)
+	directives := strings.Replace(string(block[1]), "https://app.example.org", site.URL, 1)
+	startNginx(t, nginx, address, p.URL, fmt.Sprintf("location /api/ { %s proxy_pass %s/; }", directives, p.URL))
+
+	u := open(t, p.URL)
+	u.must(u.page.Go(site.URL))
+	u.await(fmt.Sprintf(`((async (api, Authorization) => {
+		const headers = {Authorization, "Content-Type": "application/json", "Idempotency-Key": "k"};
+		await fetch(api + "metrics", {method: "POST", headers, body: '{"metric_name": "orders", "value": 42}'});
+		return (await fetch(api + "aggregate?metric=orders&agg=sum", {headers: {Authorization}})).text();
+	})(%q, %q).catch(String).then((text) => { document.body.textContent = text; }), true)`,
+		"http://"+address+"/api/", "Bearer "+node.Token))
+	u.see(`"sum":42`)
+}
+
 func tokenStays(t *testing.T, u *user) {
 	t.Helper()
 	u.module("api")
