@@ -87,10 +87,14 @@ const (
 type DoublingError struct {
 	Doubling Doubling
 	Matches  Matches
-	// For OtherTags, Stored has the stored samples that the input repeats. NeedsNewTags says that only the new tags
-	// keep some of its other rows apart.
+	// For OtherTags, Stored has the stored samples that the input repeats or revises. NeedsNewTags says that only the
+	// new tags keep some of its other rows apart.
 	Stored       merge.Region
 	NeedsNewTags bool
+	// Revised counts the samples in Stored whose row has another value. HasRivals says that series like theirs have
+	// more samples at some times than the input has rows, so that they may be another source's.
+	Revised   int
+	HasRivals bool
 	// HasOtherConstant says that all of Stored has a tag that no column can have supplied, as another source would.
 	HasOtherConstant bool
 }

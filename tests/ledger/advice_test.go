@@ -176,3 +176,17 @@ func TestOneCommandSettlesAStop(t *testing.T) {
 		t.Errorf("%s has merged series: %s", gpus[0].line, summary)
 	}
 }
+
+// TestRevisedRowsCountOnce imports a bill, and then an export with a further column and other costs in its last days.
+func TestRevisedRowsCountOnce(t *testing.T) {
+	s := newShop(t)
+	for i, name := range []string{"kept", "deleted"} {
+		first, later := "day,service,"+name, "day,service,owner,"+name
+		for day := 1; day <= 20; day++ {
+			first += fmt.Sprintf("\n2025-10-%02d,storage,%d", day, 10+day)
+			later += fmt.Sprintf("\n2025-10-%02d,storage,red,%d", day, 10+day+5*(day/18))
+		}
+		s.imports(first, cli.ExitOK)
+		s.followAll(s.imports(later, cli.ExitUsage)[i:i+1], 1, name, [2]int{20, 42500})
+	}
+}

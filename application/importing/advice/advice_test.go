@@ -76,6 +76,12 @@ func TestStops(t *testing.T) {
 	f(owned, plain, "reads them: delete 2 of [{kind a}] in days 1-2; --tag=kind --value=cost", source, again)
 	f(parse("kind", "1,5,a 2,6,a", "tag shop=north"), plain,
 		"--tag=kind,shop=north", "delete the first import with rm", source, again)
+	revised := parse("kind owner", "1,5,a,red 2,6,a,blue 3,8,a,red")
+	f(parse("kind", "1,5,a 2,6,a 3,7,a"), revised,
+		"corrects 1 sample, to keep the stored series: --tag=kind --value=cost --replace=true",
+		"corrects 1 sample, to add the tags owner: delete 3 of [{kind a}] in days 1-3;", source, again)
+	f(parse("kind", "1,5,a 2,6,a 3,7,a 3,9,a"), revised, "corrects none", "select 4 samples", source, again)
+	f(parse("kind", "1,5,a 2,6,a 3,7,b"), revised, "rows, to keep", "range has 3 samples", source, again)
 	orders := parse("order", "1,5,x 2,6,y")
 	events := parse("order", "1,5,x 2,6,y", "id order")
 	f(events, orders, "stored series: --tag= --value=cost --id=order", source, again)

@@ -92,7 +92,7 @@ func carryOutAll(t *rapid.T, s *server, input table, remedies []guess.Remedy, wa
 }
 
 // TestLaterExportsConserveTheTotal imports a bill, and then an export of it with other tag columns, which may be
-// longer or shorter at either end.
+// longer, shorter or revised at either end, or lack a service.
 func TestLaterExportsConserveTheTotal(t *testing.T) {
 	layouts := [][]string{{"service"}, {"service", "owner"}}
 	rapid.Check(t, func(t *rapid.T) {
@@ -109,8 +109,20 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 		}
 		first, last := rapid.IntRange(0, 8).Draw(t, "first day"), rapid.IntRange(21, daysMax-1).Draw(t, "last day")
 		later.lines = between(bill, first, last)
+		from, to := max(first, 5)+rapid.IntRange(0, 2).Draw(t, "revised first days"),
+			min(last, 24)-rapid.IntRange(0, 2).Draw(t, "revised last days")
+		isRevised := from > max(first, 5) || to < min(last, 24)
+		for i, l := range later.lines {
+			if l.day < from || l.day > to {
+				later.lines[i].cost += 500
+			}
+		}
 		s := drawServer(t, earlier.columns)
-		isAlone := len(s.samples) == 0
+		isAlone, lacksService := len(s.samples) == 0, rapid.IntRange(0, 4).Draw(t, "lacks a service") == 0
+		if lacksService {
+			cells := map[string]string{"service": "estimated tax", "owner": "red"}
+			earlier.lines = append(earlier.lines, line{day: min(last, 24), cost: 999, cells: cells})
+		}
 		s.samples = append(s.samples, earlier.rows()...)
 
 		remedies, err := s.imports(t.Context(), later)
@@ -119,7 +131,16 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 		}
 		want := totalOf(slices.Concat(between(earlier.lines, 0, first-1), later.lines,
 			between(earlier.lines, last+1, daysMax)))
-		if carryOutAll(t, s, later, remedies, want) == 0 && isAlone {
+		remedies = slices.DeleteFunc(remedies, func(r guess.Remedy) bool {
+			return isRevised && strings.Contains(r.Meaning, "corrects none")
+		})
+		if lacksService { // Only a deletion promises that the input takes the place of the earlier export.
+			if i := slices.IndexFunc(remedies, func(r guess.Remedy) bool { return r.Deletion != nil }); i >= 0 {
+				t.Fatalf("%+v leaves a row of the earlier export", remedies[i].Deletion)
+			}
+			want = total{want.count + 1, want.sum + 999}
+		}
+		if carryOutAll(t, s, later, remedies, want) == 0 && isAlone && !lacksService {
 			t.Fatalf("%+v has no command", remedies)
 		}
 	})

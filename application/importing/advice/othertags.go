@@ -12,11 +12,11 @@ import (
 
 // otherTags returns the ways to count rows once that are stored with other tag keys.
 func (s *situation) otherTags(ctx context.Context, d *inbound.DoublingError) (remedies []guess.Remedy) {
-	const ifSame = "if they are the same rows, "
+	ifSame, corrections := conditionOf(d)
 	m := d.Matches
 	hasIDs := !m.Other.ID.IsZero()
 	stored, isPossible := s.storedRoles(&d.Stored.Footprint)
-	same := stored.Choice(ifSame + "to keep the stored series")
+	same := stored.Choice(ifSame + "to keep the stored series").With(corrections...)
 	for _, tag := range m.Row.Series.Tags().All() {
 		if slices.Contains(m.Tags, tag.Key) && tag.Value == m.Other.ID.String() {
 			same = same.With(guess.Flag{Name: "id", Values: []string{tag.Key}})
@@ -34,14 +34,27 @@ func (s *situation) otherTags(ctx context.Context, d *inbound.DoublingError) (re
 		remedies = append(remedies, hint(ifSame+"to store them with other tags, delete the first import with rm"))
 	case isPossible && len(both.Tags) > len(stored.Tags):
 		added := both.Choice(ifSame + "to add the tags " + strings.Join(both.Tags[len(stored.Tags):], ", "))
-		remedies = append(remedies, s.planDeletion(ctx, &d.Stored).before(added))
+		remedies = append(remedies, s.planReplacement(ctx, d.Stored).before(added))
 	default:
 		own := s.keepingRoles(guess.Choice{Meaning: ifSame + "to store them as this command reads them"})
-		remedies = append(remedies, s.planDeletion(ctx, &d.Stored).before(own))
+		remedies = append(remedies, s.planReplacement(ctx, d.Stored).before(own))
 	}
 	return append(remedies,
 		hint("if they are another source's, such as a second shop's, add a tag such as --tag source=south"),
 		hint(onlyIfNew))
+}
+
+// conditionOf says when the rows are the stored samples, and returns the flags with which revised ones then count once.
+func conditionOf(d *inbound.DoublingError) (ifSame string, corrections []guess.Flag) {
+	ifSame = "if they are the same rows, "
+	switch {
+	case d.Revised == 0:
+		return ifSame, nil
+	case d.HasRivals: // --replace would remove those, too.
+		return ifSame + "and the input corrects none, ", nil
+	}
+	return ifSame + "and the input corrects " + samples(d.Revised) + ", ",
+		[]guess.Flag{{Name: "replace", Values: []string{"true"}}}
 }
 
 // storedRoles returns the roles that give the rows the tags of stored series, if the table or constants supply them.

@@ -125,35 +125,51 @@ func (g *tagGuard) compare(ctx context.Context, name metric.Metric, rows []row) 
 	}); err != nil || !hasOthers {
 		return err
 	}
-	unpaired, isShared := map[valueAt][]row{}, map[string]bool{}
+	unpaired, isShared, isTaken := map[valueAt][]row{}, map[string]bool{}, map[slot]bool{}
 	for _, r := range rows {
 		if own.claim(r) {
 			key := valueAt{g.sharedSlot(r), r.Value}
 			unpaired[key] = append(unpaired[key], r)
 			isShared[key.key] = true
+			isTaken[key.slot] = true
 		}
 	}
 	if len(unpaired) == 0 {
 		return nil
 	}
 	own = newOwnSamples(rows)
-	lacked := 0
+	lacked, isPaired := 0, map[string]bool{}
+	var rivals []row // lacked samples in the slots of rows
 	err := eachStored(ctx, g.target, name, times, func(stored row) {
 		key := valueAt{g.sharedSlot(stored), stored.Value}
 		if own.claim(stored) || !isShared[key.key] {
 			return
 		}
-		if !g.pair(stored, key, unpaired) {
-			lacked++
+		if twin, found := takeTwin(g, unpaired, key, stored); found {
+			note(&g.found.Matches, twin, stored)
+			g.found.Stored.AddRow(stored)
+			g.possible++
+			isPaired[g.unsharedTags(stored)] = true
+			return
+		}
+		lacked++
+		switch {
+		case !isTaken[key.slot]:
+		case len(rivals) < guardRowsMax:
+			rivals = append(rivals, stored)
+		default:
+			g.found.HasRivals = true
 		}
 	})
 	g.weighUnpaired(rows, unpaired, lacked)
+	// Samples with other tags than those of any pair, such as shop=south, are no part of the earlier import.
+	g.findRevised(unpaired, slices.DeleteFunc(rivals, func(r row) bool { return !isPaired[g.unsharedTags(r)] }))
 	return err
 }
 
-// pair looks for a row with the time and value of a stored sample, and with its value of each tag that both have.
-func (g *tagGuard) pair(stored row, key valueAt, unpaired map[valueAt][]row) bool {
-	twins, newTags := unpaired[key], g.identity.NewTags[stored.Series.Name()]
+// takeTwin removes one of the rows under a key that has a stored sample's value of each tag that both have.
+func takeTwin[K comparable](g *tagGuard, rows map[K][]row, key K, stored row) (twin row, found bool) {
+	twins, newTags := rows[key], g.identity.NewTags[stored.Series.Name()]
 	i := slices.IndexFunc(twins[:min(len(twins), twinsMax)], func(r row) bool {
 		if !r.ID.IsZero() && !stored.ID.IsZero() { // checkIDs compares those.
 			return false
@@ -165,14 +181,31 @@ func (g *tagGuard) pair(stored row, key valueAt, unpaired map[valueAt][]row) boo
 		})
 	})
 	if i < 0 {
-		return false
+		return twin, false
 	}
-	note(&g.found.Matches, twins[i], stored)
-	g.found.Stored.AddRow(stored)
-	g.possible++
+	twin = twins[i]
 	twins[i] = twins[0]
-	unpaired[key] = twins[1:]
-	return true
+	rows[key] = twins[1:]
+	return twin, true
+}
+
+// findRevised pairs the remaining rows with the stored samples in their slots, whose values differ.
+func (g *tagGuard) findRevised(unpaired map[valueAt][]row, rivals []row) {
+	if len(rivals) == 0 {
+		return
+	}
+	bySlot := map[slot][]row{}
+	for key, rows := range unpaired {
+		bySlot[key.slot] = append(bySlot[key.slot], rows...)
+	}
+	for _, stored := range rivals {
+		if _, found := takeTwin(g, bySlot, g.sharedSlot(stored), stored); found {
+			g.found.Stored.AddRow(stored)
+			g.found.Revised++
+		} else {
+			g.found.HasRivals = true
+		}
+	}
 }
 
 // weighUnpaired counts the evidence that the rows are new: in its time range, the input has rows and the
@@ -193,13 +226,19 @@ func (g *tagGuard) weighUnpaired(rows []row, unpaired map[valueAt][]row, lacked 
 }
 
 // sharedSlot omits the tags that the input or the stored series may lack.
-func (g *tagGuard) sharedSlot(r row) slot {
+func (g *tagGuard) sharedSlot(r row) slot { return slot{key: g.joinTags(r, true), at: r.At} }
+
+// unsharedTags has the tags that sharedSlot omits.
+func (g *tagGuard) unsharedTags(r row) string { return g.joinTags(r, false) }
+
+func (g *tagGuard) joinTags(r row, wantsShared bool) string {
 	added, dropped := g.identity.NewTags[r.Series.Name()], g.identity.DroppedTags[r.Series.Name()]
 	var key strings.Builder
 	for _, tag := range r.Series.Tags().All() {
-		if !slices.Contains(added, tag.Key) && !slices.Contains(dropped, tag.Key) {
+		isShared := !slices.Contains(added, tag.Key) && !slices.Contains(dropped, tag.Key)
+		if isShared == wantsShared {
 			key.WriteString(tag.Key + separator + tag.Value + separator)
 		}
 	}
-	return slot{key: key.String(), at: r.At}
+	return key.String()
 }
