@@ -181,12 +181,41 @@ func TestOneCommandSettlesAStop(t *testing.T) {
 func TestRevisedRowsCountOnce(t *testing.T) {
 	s := newShop(t)
 	for i, name := range []string{"kept", "deleted"} {
-		first, later := "day,service,"+name, "day,service,owner,"+name
+		var first, later strings.Builder
 		for day := 1; day <= 20; day++ {
-			first += fmt.Sprintf("\n2025-10-%02d,storage,%d", day, 10+day)
-			later += fmt.Sprintf("\n2025-10-%02d,storage,red,%d", day, 10+day+5*(day/18))
+			fmt.Fprintf(&first, "\n2025-10-%02d,storage,%d", day, 10+day)
+			fmt.Fprintf(&later, "\n2025-10-%02d,storage,red,%d", day, 10+day+5*(day/18))
 		}
-		s.imports(first, cli.ExitOK)
-		s.followAll(s.imports(later, cli.ExitUsage)[i:i+1], 1, name, [2]int{20, 42500})
+		s.imports("day,service,"+name+first.String(), cli.ExitOK)
+		commands := s.imports("day,service,owner,"+name+later.String(), cli.ExitUsage)
+		s.followAll(commands[i:i+1], 1, name, [2]int{20, 42500})
+	}
+}
+
+// TestUntidyTables follows the advice for a row of totals, error messages, a split meter and a zone in a name.
+func TestUntidyTables(t *testing.T) {
+	s := newShop(t)
+	imports := func(content string, wantCode int) []command {
+		t.Helper()
+		return s.imports(strings.ReplaceAll(content, "|", "\n"), wantCode)
+	}
+	s.followAll(imports("Service,EC2,S3|Service total,7.5,0|2025-10-01,3.5,0|2025-10-02,4,0", cli.ExitUsage),
+		1, "EC2", [2]int{2, 750})
+	s.followAll(imports("time,ping|no answer|2025-10-01,20|no answer, again|2025-10-02,21", cli.ExitUsage),
+		1, "ping", [2]int{2, 4100})
+
+	var meter strings.Builder
+	for month := range 12 {
+		fmt.Fprintf(&meter, "|2025-%02d-15,%d,%s", month+1, 300*month, either(month%3 == 1, "Estimated", "Actual"))
+	}
+	s.followAll(imports("date,kwh,type"+meter.String(), cli.ExitOK), 2, "kwh", [2]int{12, 1_980_000})
+	if s.run("query", "kwh", "--agg", "increase", "-o", "csv"); !strings.Contains(s.stdout.String(), "3300") {
+		t.Errorf("the increase is %s, want 3300", &s.stdout)
+	}
+
+	s.followAll(imports("MTU (CET/CEST),price|15.01.2025 00:30,1|15.01.2025 01:30,2", cli.ExitOK),
+		2, "price", [2]int{2, 300})
+	if got := s.totals("price")[" 2025-01-14"]; got != [2]int{1, 100} {
+		t.Errorf("the day before has %v, want the price of 00:30 CET", got)
 	}
 }

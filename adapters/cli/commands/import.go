@@ -79,6 +79,8 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
 		"`which` instant a local time is that clocks show twice: first, second, or both in turn; default: by row order")
 	flags.BoolVar(&o.file.NoComments, "no-comments", false, "rows of a table that begin with # are data")
+	flags.BoolVar(&o.file.SkipText, "skip-text", false,
+		"skip and count the lines of a table that have text and no number, such as error messages")
 	flags.BoolVar(&o.decimalComma, "decimal-comma", false, "numbers in a table are written as 1.234,5")
 	flags.BoolVar(&o.decimalPoint, "decimal-point", false, "numbers in a table are written as 1,234.5")
 	flags.StringVar(&o.precision, "precision", "",

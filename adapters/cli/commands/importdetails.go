@@ -26,6 +26,7 @@ func (r *importReport) details(s *session, o *importOptions) string {
 	}
 	addSkipped(r.notes.Gaps, "row without a value")
 	addSkipped(r.notes.Untimed, "row without a time")
+	addSkipped(r.notes.TextLines, "line of text")
 	addSkipped(r.expired, "sample outside the retention")
 	addSkipped(r.notes.Strings, "text field")
 	repeated := r.found.RepeatedInFile.Count + r.found.RepeatedAcrossFiles.Count

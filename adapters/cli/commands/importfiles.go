@@ -42,7 +42,7 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	}
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
-		"precision", "again", "move", "repeated-hour", "no-comments")
+		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text")
 	return s.importHistory(ctx, directories, o)
 }
 
@@ -141,6 +141,7 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 			"decimal-point",
 			"repeated-hour",
 			"no-comments",
+			"skip-text",
 		}
 	}
 	if !in.IsTable() && in.Format != formatNDJSON && in.Format != formatParquet { // These have events to tell apart.

@@ -176,6 +176,7 @@ func (r *importReport) summary() string {
 	}
 	left.add(notes.Gaps.Count, plural(notes.Gaps.Count, gap)+" without a value")
 	left.add(notes.Untimed.Count, plural(notes.Untimed.Count, "row")+" without a time")
+	left.add(notes.TextLines.Count, plural(notes.TextLines.Count, "line")+" of text")
 	left.add(notes.OtherTables.Count, plural(notes.OtherTables.Count, "row")+" of later tables")
 	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
 	left.add(r.found.Superseded, plural(r.found.Superseded, "sample")+" that later lines replace")

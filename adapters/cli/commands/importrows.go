@@ -99,10 +99,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	}
 	f.noteTags(in)
 	f.extensions = in.Extensions()
-	f.doubts = append(f.doubts, in.Doubts()...)
-	for _, d := range in.Doubts() {
-		f.session.notef("%s", show.Escape(inFile(f.session, in.path, d.Problem).Error()))
-	}
+	f.warnOf(in, in.Doubts())
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
 		return fault.New(fault.Invalid, "invalid_file", "a native export takes no --replace, --again or "+
@@ -122,6 +119,14 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	})
 }
 
+// warnOf prints the problems of doubts. Their choices follow the summary.
+func (f *fileRows) warnOf(in *input, doubts []guess.Doubt) {
+	f.doubts = append(f.doubts, doubts...)
+	for _, d := range doubts {
+		f.session.notef("%s", show.Escape(inFile(f.session, in.path, d.Problem).Error()))
+	}
+}
+
 // Stream implements inbound.ImportInput.
 func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error) error {
 	for _, in := range f.streamed {
@@ -130,7 +135,9 @@ func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error)
 		if in.Format == formatNative {
 			each = f.eachStored
 		} else if !f.options.again && !f.options.dryRun {
-			f.session.notef("identical input within an hour is stored only once, even if it was deleted since; see --again")
+			f.session.notef(
+				"identical input within an hour is stored only once, even if it was deleted since; see --again",
+			)
 		}
 		if err := errors.Join(each(ctx, in, visit), in.Close()); err != nil {
 			return inFile(f.session, in.path, err)
@@ -211,6 +218,7 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		}
 	}
 	f.report.notes.Add(in.Notes(), in.path)
+	f.warnOf(in, in.DoubtsOfValues())
 	if !f.options.dryRun || ctx.Err() != nil {
 		return ctx.Err()
 	}

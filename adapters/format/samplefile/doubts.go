@@ -34,6 +34,8 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 			o.RepeatedHour = flag.Values[0]
 		case "time-zone":
 			o.Zone, err = zoneOf(flag.Values[0])
+		case "skip-text":
+			o.SkipText = true
 		case "decimal-point":
 			o.Decimal = '.'
 		case "decimal-comma":

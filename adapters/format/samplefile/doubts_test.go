@@ -181,3 +181,137 @@ func TestSkippedPartsAreNamed(t *testing.T) {
 		t.Errorf("got %q, want an error that names the array", got)
 	}
 }
+
+func TestTotalsAreNoHeader(t *testing.T) {
+	f := func(content, want string) {
+		t.Helper()
+		if got := judge(content+"|2025-11-01,1.5,3|2025-11-02,2.5,4", samplefile.Options{}); got != want {
+			t.Errorf("%s\n got %s\nwant %s", content, got, want)
+		}
+	}
+	f("Service,EC2,S3|Service total,4,7", "stop --time Service")
+	f("Service,EC2,S3|Total 2025,$90.00,$0.00", "stop --time Service")
+	f("Service,EC2,S3|All days,4.00,7", "stop --time Service")
+	f("Service,EC2,S3|,4,7", "stop --time Service")
+	f("Service,EC2,S3|Summe,4,7|Average,2,3.5", "stop --time Service")
+	f("Costs|Service,EC2,S3|Total,0,0", "stop --time Service")
+	f("Month,2024,2025|Total,4,7", "stop --time Month")
+	f(",EC2,S3|Total,4,7", "stop --value EC2,S3")
+	f("Total,4,7", "line 1 has totals instead of names; expected a line with the names of the columns first")
+
+	f("Room,Kitchen,Bath|Sensor,101,102", "Sensor/101,102/")
+	f("Probe,A,B|Depth,0.5,1.5", "Depth/0.5,1.5/")
+	f("Region,North,South|Total sales,2024,2025", "Total sales/2024,2025/")
+	f("Sensor,4,7", "Sensor/4,7/")
+
+	o := options(t)
+	for _, o.Times = range [][]string{{"Service"}, nil} {
+		o.Values = []string{"EC2"}
+		got, notes := read("Service,EC2\nTotal 2025,4\n2025-11-01,1.5\n2025-11-02,2.5\n", o)
+		if want := "2025-11-01T00:00 m 1.5\n2025-11-02T00:00 m 2.5"; got != want || notes.Untimed.Line != 2 {
+			t.Errorf("got %q and %+v, want %q and line 2", got, notes.Untimed, want)
+		}
+	}
+	o.Times = []string{"host"}
+	if got, _ := read("time,host,EC2\n2025-11-01,a,1\n", o); !strings.HasPrefix(got, "line 2: host") {
+		t.Errorf("got %q, want an error for a column without times", got)
+	}
+}
+
+func TestZoneInAName(t *testing.T) {
+	f := func(name, cell, want string) {
+		t.Helper()
+		_, got, _ := strings.Cut(judge(name+";v|"+cell+";1.5", samplefile.Options{}), " warn --time-zone ")
+		if got != want {
+			t.Errorf("%s, %s: got %q, want %q", name, cell, got, want)
+		}
+	}
+	const local = "2025-11-01 10:30"
+	f("MTU (CET/CEST)", "15.01.2025 01:00 - 15.01.2025 02:00", "Europe/Berlin")
+	f("Time (PST)", local, "America/Los_Angeles")
+	f("time_pst", "202511011030", "America/Los_Angeles")
+	f("Zeit (MEZ/MESZ)", local, "Europe/Berlin")
+	f("Time [America/New_York]", local, "America/New_York")
+	f("Time (GMT-5)", local, "-05:00")
+	f("Time (UTC+1)", local, "+01:00")
+	f("Time UTC+5:30", local, "+05:30")
+	f("Time (+02:00)", local, "+02:00")
+	f("Date;Time (UTC+01:00)", "2025-11-01;10:30", "+01:00")
+
+	for _, name := range []string{"Time (UTC)", "Time (GMT+0)", "Time (UTC+01:00)", "Est. time", "Date et heure"} {
+		f(name, local, "")
+	}
+	for _, cell := range []string{"2025-11-01", "2025-11-01T10:30:00-07:00", "1761993000"} {
+		f("Time (PST)", cell, "")
+	}
+	const both = "Local time,UTC time,v|2025-11-01 10:30,2025-11-01 08:30,1"
+	if got := judge(both, samplefile.Options{}); got != "Local time/v/ warn --time UTC time" {
+		t.Errorf("got %s, want the column in UTC", got)
+	}
+	if got := judge("Time (PST),v|"+local+",1", options(t)); got != "Time (PST)/v/" {
+		t.Errorf("got %s, want no warning beside --time-zone", got)
+	}
+}
+
+func TestOnlyAHeader(t *testing.T) {
+	f := func(content, want string) {
+		t.Helper()
+		if got := judge(content, samplefile.Options{Metric: "m"}); !strings.Contains(got, want) {
+			t.Errorf("%s\n got %s\nwant %s", content, got, want)
+		}
+	}
+	f("Time,Temperature|", "the file has only a header, on line 1; expected rows below it")
+	f("Report|When,Power|,kW|", "the file has only a header, on line 2; expected rows below it")
+	f(`timestamp,value|"2025-11-01,1|2025-11-02,2`, "quote")
+	f("timestamp,value|", "timestamp/value/ warn: the file has only a header, on line 1")
+}
+
+func TestLinesOfText(t *testing.T) {
+	f := func(line string, isText bool) {
+		t.Helper()
+		content := "Server,Timestamp,Ping\na,2025-11-01,20\na,2025-11-02,21.5\n" + line + "\na,2025-11-04,22.5\n"
+		o := options(t)
+		o.Values = []string{"Ping"}
+		file, err := samplefile.Open(
+			func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }, o)
+		if err == nil {
+			err = file.Restart()
+		}
+		for err == nil {
+			_, err = file.Next()
+		}
+		d, is := errors.AsType[*guess.DoubtError](err)
+		if errors.Is(err, io.EOF) || (is && d.Choices[0].Sets("skip-text")) != isText {
+			t.Errorf("%s: got %v, want a stop that offers to skip it: %v", line, err, isText)
+		}
+		o.SkipText = true
+		got, notes := read(content, o)
+		isSkipped := strings.Count(got, "\n") == 2 && notes.TextLines == samplefile.Skipped{Count: 1, Line: 4}
+		if isSkipped != isText {
+			t.Errorf("%s: got %q and %+v, want it skipped: %v", line, got, notes.TextLines, isText)
+		}
+	}
+	f("The test server did not answer", true)
+	f("ERROR: HTTP Error 403: Forbidden", true)
+	f("failed, since a, b, and c did not answer", true)
+	f("failed, try 2, giving up", true)
+	f("a,2025-11-03,no route to host", true)
+
+	f("a,,23", false)
+	f("a,2025-11-03,<5", false)
+	f("Server,Timestamp,Upload", false)
+
+	for _, message := range []string{"no answer", "no answer, again"} {
+		content := "Timestamp,Ping,Loss|" + message + "|2025-11-01,20,0|2025-11-02,21,0"
+		if got := judge(content, options(t)); got != "stop --time Timestamp" {
+			t.Errorf("%s: got %s, want the header above the message", message, got)
+		}
+	}
+}
+
+func TestTwoCarriageReturnsAfterAQuote(t *testing.T) {
+	got, _ := read("time,v,host\r\r\n2025-11-01,1,\"a\"\r\r\n2025-11-02,2,a\r\r\n", options(t))
+	if want := "2025-11-01T00:00 m{host=\"a\"} 1\n2025-11-02T00:00 m{host=\"a\"} 2"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

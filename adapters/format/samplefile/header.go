@@ -51,11 +51,14 @@ func cellsOf(rows []row) (cells [][]string) {
 // checkHeader stops if another row may be the header instead of the one at this index, unless the wanted names decide.
 // It returns the index of the header.
 func checkHeader(read []row, at int, wanted []string) (int, error) {
+	isWanted := func(i int) bool { return len(wanted) > 0 && rowWith(read[i:i+1], wanted) == 0 }
+	if err := checkTotals(read, at); err != nil && !isWanted(at) {
+		return at, err
+	}
 	rival := namesBelow(read, at)
 	if rival < 0 {
 		rival = namesAbove(read, at)
 	}
-	isWanted := func(i int) bool { return len(wanted) > 0 && rowWith(read[i:i+1], wanted) == 0 }
 	switch {
 	case rival >= 0 && isWanted(rival):
 		return rival, nil
@@ -116,4 +119,11 @@ func namesAbove(read []row, at int) int {
 		}
 	}
 	return -1
+}
+
+// endsWithHeader reports whether at most units follow the header, which is the first of the rows. The rows also end at
+// a quote that the head of the table does not close.
+func endsWithHeader(head string, rows []row) bool {
+	return rows[0].hasOnlyNames() && !slices.ContainsFunc(rows[1:], func(r row) bool { return !isUnits(r.cells) }) &&
+		rows[len(rows)-1].line > strings.Count(strings.TrimRight(head, " \t\r\n,;|"), "\n")
 }

@@ -24,6 +24,8 @@ type layout struct {
 	header    []string // the column names
 	written   []string // the same, untrimmed
 	line      int      // of the header
+	dataLine  int      // the first with data, if totals precede it, or if any row does and the user has named the time
+	isEmpty   bool     // at most a row of units follows the header
 	annotated bool     // with lines such as #datatype, as InfluxDB 2 writes them
 	types     []string // of the columns, if it is annotated
 	groups    []string // "true" for each group key column, if it is annotated
@@ -91,9 +93,9 @@ func layoutOf(head string, o Options) (best layout, err error) {
 	}
 	wanted := withoutEmpty(slices.Concat(o.Times, o.Values, o.Tags))
 	at := headerOf(read, widest, wanted)
-	if at < 0 && namesBelow(read, 0) < 0 {
-		return best, invalid("line %d is %s; expected a line with the names of the columns first",
-			read[0].line, quote(strings.Join(read[0].cells, string(best.separator))))
+	if (at < 0 && namesBelow(read, 0) < 0) || isMessageAboveData(read, at, widest) {
+		return best, stop(invalid("line %d is %s; expected a line with the names of the columns first",
+			read[0].line, quote(strings.Join(read[0].cells, string(best.separator)))), aboveTextLines(read, widest)...)
 	}
 	if at, err = checkHeader(read, max(at, 0), wanted); err != nil {
 		return best, err
@@ -108,8 +110,16 @@ func layoutOf(head string, o Options) (best layout, err error) {
 	var own []row
 	own, best.others = splitTables(read, at)
 	best.comments = newCommentRule(best, own, o)
+	best.isEmpty = endsWithHeader(head, read[at:])
+	hasTotals := len(own) > 0 && evidenceOfTotals(own, 0).isLikely()
+	if first := slices.IndexFunc(own, row.isData); first > 0 && (hasTotals || len(o.Times) > 0) {
+		best.dataLine = own[first].line
+	}
+	if hasTotals {
+		own = own[1:]
+	}
 	for _, r := range own {
-		if !best.comments.isComment(r) {
+		if !best.comments.isComment(r) && (!o.SkipText || !isTextLine(r.cells)) {
 			best.rows = append(best.rows, r.cells)
 		}
 	}

@@ -118,7 +118,7 @@ func (r *rowReader) quotedCell(text string) (cell, after string, err error) {
 			text = after[1:]
 			continue
 		}
-		after = strings.TrimLeft(strings.TrimSuffix(after, "\r"), " ")
+		after = strings.TrimLeft(strings.TrimRight(after, "\r"), " ") // Python on Windows writes two.
 		if after != "" && after[0] != r.separator {
 			return "", "", invalid("line %d has text after a closing quote", r.number)
 		}

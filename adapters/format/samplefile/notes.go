@@ -14,6 +14,7 @@ type Notes struct {
 	Gaps        Skipped // cells without a value
 	Strings     Skipped // string values
 	Untimed     Skipped // rows without a time, such as totals
+	TextLines   Skipped // see Options.SkipText
 	Comments    Skipped // below the header of a table; they may be meant as rows
 	OtherTables Skipped // rows of the tables that lack the named values
 
@@ -91,6 +92,7 @@ func (n *Notes) Add(o Notes, file string) {
 	n.Gaps.Add(o.Gaps.Count, file, o.Gaps.Line)
 	n.Strings.Add(o.Strings.Count, file, o.Strings.Line)
 	n.Untimed.Add(o.Untimed.Count, file, o.Untimed.Line)
+	n.TextLines.Add(o.TextLines.Count, file, o.TextLines.Line)
 	n.Comments.Add(o.Comments.Count, file, o.Comments.Line)
 	for key := range o.StringSeries {
 		n.addStringSeries(key)

@@ -33,6 +33,7 @@ type Options struct {
 	TimeFormat          string         // see newTimeParser
 	RepeatedHour        string         // one of RepeatedHours
 	NoComments          bool           // rows that begin with # are data
+	SkipText            bool           // rows with words and no number are skipped
 	Decoders            Decoders
 	// TagsOf returns the existing tag keys of a metric, and whether the metric exists. It may be nil.
 	TagsOf func(metric string) (keys []string, stored bool)
@@ -250,6 +251,14 @@ func (f *File) IsTable() bool {
 func (f *File) Doubts() []guess.Doubt {
 	if t, is := f.reader.(*table); is {
 		return t.doubts
+	}
+	return nil
+}
+
+// DoubtsOfValues returns the further doubts that the samples of the current pass raise.
+func (f *File) DoubtsOfValues() []guess.Doubt {
+	if t, is := f.reader.(*table); is {
+		return t.splitMeter()
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
@@ -26,19 +27,19 @@ type table struct {
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
 	doubts       []guess.Doubt
 	// State of the current pass.
-	rows            *rowReader
-	series          map[string][]metric.Series // by the cells of the tags and the metric name
-	key             []byte
-	id              string   // of the current row
-	pending         []Sample // of the current row
-	taken           int      // of pending
-	untimed         int      // line of a row without a time that follows data rows, or 0
-	begun           bool
-	hasRows         bool // next has returned one
-	isUntimedHeader bool // the line untimed has the name of the time column
-	otherHeader     row  // of the table that the current row is in, unless that is this one
-	found           Notes
-	sums            []int // for each value column, its index in found.Sums
+	rows        *rowReader
+	series      map[string][]metric.Series // by the cells of the tags and the metric name
+	key         []byte
+	id          string   // of the current row
+	pending     []Sample // of the current row
+	taken       int      // of pending
+	untimed     row      // without a time, after data rows; its line is 0 if there is none
+	begun       bool
+	hasRows     bool // next has returned one
+	otherHeader row  // of the table that the current row is in, unless that is this one
+	found       Notes
+	sums        []int       // for each value column, its index in found.Sums
+	meters      *meterCheck // nil unless the tags are a guess
 }
 
 // newTable analyzes a table. head is its beginning, and text reopens as much of it as can be read twice.
@@ -50,7 +51,15 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 	if err := l.checkSections(o); err != nil {
 		return nil, err
 	}
-	return tableOf(l, text, o)
+	t, err := tableOf(l, text, o)
+	switch {
+	case !l.isEmpty:
+	case err != nil: // Without rows, no column has times or numbers.
+		return nil, invalid("the file has only a header, on line %d; expected rows below it", l.line)
+	default:
+		t.doubts = append(t.doubts, doubt(nil, "the file has only a header, on line ", strconv.Itoa(l.line)))
+	}
+	return t, err
 }
 
 // tableOf analyzes a table whose layout is known.
@@ -76,6 +85,7 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 	if err := t.observe(text); err != nil {
 		return nil, err
 	}
+	t.checkZoneName(l.rows)
 	if err := t.checkZoneColumn(l.rows); err != nil || !t.times.hasTransitions {
 		return t, err
 	}
@@ -127,7 +137,7 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 			at = strings.TrimSpace(cells[t.columns.times[0]])
 			if hour := t.hourOf(cells); hour != "" {
 				if err := t.hours.observe(hour, t.rows.first); err != nil {
-					return err
+					return t.offerSkipping(cells, err)
 				}
 			}
 		}
@@ -137,7 +147,7 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 		for _, v := range t.values {
 			if cell := strings.TrimSpace(cells[v.at]); !hasNoValue(cell) && !v.isBool && !t.isText(cell, cells) {
 				if err := v.observe(cell, t.rows.first); err != nil {
-					return t.badValue(v, err)
+					return t.offerSkipping(cells, t.badValue(v, err))
 				}
 			}
 		}
@@ -212,11 +222,14 @@ func (t *table) restart(text io.Reader) {
 		t.rows.records = newRecords(text, t.layout.header)
 		t.rows.records.isHead = t.options.isHead
 	}
-	t.series, t.pending, t.begun, t.untimed, t.found = map[string][]metric.Series{}, nil, false, 0, Notes{}
+	t.series, t.pending, t.begun, t.untimed, t.found = map[string][]metric.Series{}, nil, false, row{}, Notes{}
 	t.hasRows = false
 	t.otherHeader = row{}
 	t.setColumns(t.first)
 	t.times.restart()
+	if len(t.tags) > 0 && len(t.options.Tags) == 0 && !t.hasIDs && !t.export && !t.annotated {
+		t.meters = newMeterCheck(len(t.values))
+	}
 }
 
 // setColumns sets the columns of the next rows.
@@ -257,10 +270,15 @@ func (t *table) next() ([]string, error) {
 			t.found.Untimed.Add(1, "", t.rows.first)
 			continue
 		}
+		if t.options.SkipText && t.isSkippable(cells) {
+			t.found.TextLines.Add(1, "", t.rows.first)
+			continue
+		}
 		if len(cells) > len(t.names) {
 			if !isEmptyRow(cells[len(t.names):]) {
-				return nil, invalid("line %d has %d cells; expected %d, as the columns have names on line %d",
-					t.rows.first, len(cells), len(t.names), t.line)
+				return nil, t.offerSkipping(cells, invalid(
+					"line %d has %d cells; expected %d, as the columns have names on line %d",
+					t.rows.first, len(cells), len(t.names), t.line))
 			}
 			cells = cells[:len(t.names)]
 		}
@@ -350,12 +368,11 @@ func (t *table) Next() (Sample, error) {
 // read adds the samples of a row to pending.
 func (t *table) read(cells []string) error {
 	line, text := t.rows.first, t.timeOf(cells)
-	if !strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells)) {
+	if t.isAboveData(line, text) || (!strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells))) {
 		// a row with units, or one with a total
 		t.found.Untimed.Add(1, "", line)
-		if t.untimed == 0 && t.begun {
-			t.untimed = line
-			t.isUntimedHeader = joinCells(cells, t.columns.times[:1]) == t.times.name
+		if t.untimed.line == 0 && t.begun {
+			t.untimed = row{cells: slices.Clone(cells), line: line}
 		}
 		return nil
 	}
@@ -372,13 +389,10 @@ func (t *table) read(cells []string) error {
 		return nil
 	}
 	if err != nil {
-		return err
+		return t.offerSkipping(cells, err)
 	}
-	if t.untimed > 0 && t.isUntimedHeader {
-		return secondTableError(t.untimed, "each table in a file of its own")
-	}
-	if t.untimed > 0 {
-		return invalid("line %d has no time; expected one in %s", t.untimed, quote(t.times.name))
+	if t.untimed.line > 0 {
+		return t.untimedError()
 	}
 	t.begun = true
 	series, err := t.seriesOf(cells)
@@ -410,7 +424,7 @@ func (t *table) read(cells []string) error {
 		}
 		value, err := v.read(cell, line)
 		if err != nil {
-			return t.badValue(v, err)
+			return t.offerSkipping(cells, t.badValue(v, err))
 		}
 		if v.clock != "" {
 			if at, err = t.times.read(dayOf(text)+" "+v.clock, line); err != nil {
@@ -422,9 +436,21 @@ func (t *table) read(cells []string) error {
 			return invalid("line %d: %v", line, err)
 		}
 		t.found.Sums[t.sums[i]].add(value)
+		if t.meters != nil {
+			t.meters.add(i, series[i], at, value)
+		}
 		t.pending = append(t.pending, Sample{Observation: o, Line: line, ID: id})
 	}
 	return nil
+}
+
+// untimedError is the error for a row without a time between those with data.
+func (t *table) untimedError() error {
+	r := t.untimed
+	if joinCells(r.cells, t.columns.times[:1]) == t.times.name {
+		return secondTableError(r.line, "each table in a file of its own")
+	}
+	return t.offerSkipping(r.cells, invalid("line %d has no time; expected one in %s", r.line, quote(t.times.name)))
 }
 
 func (t *table) hasValue(cells []string) bool {

@@ -15,12 +15,12 @@ var (
 		`(?i)^(time[ _-]?zone|tz|zeitzone|fuseau horaire|zona horaria|utc[ _-]?offset|zone)$`,
 	)
 	// zoneCell matches a place or an offset.
-	zoneCell = regexp.MustCompile(`^(?:(` + zonePlace + `)|(?:GMT|UTC)?([+-]\d\d:?\d\d))$`)
+	zoneCell = regexp.MustCompile(`^(?:((?:` + zoneAreas + `)/\S+)|(?:GMT|UTC)?([+-]\d\d:?\d\d))$`)
 	// utcCell matches the spellings of UTC.
 	utcCell = regexp.MustCompile(`(?i)^(Etc/)?(Z|UTC|GMT)?([+-]0?0(:?00)?)?$`)
 )
 
-const zonePlace = `(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|US)/\S+`
+const zoneAreas = `Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|US`
 
 // placesByAbbreviation has a place whose clocks show an abbreviation.
 var placesByAbbreviation = map[string]string{
@@ -66,15 +66,20 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 		choices = append(choices, guess.NewChoice("if they are local times", "time-zone", suggestion))
 		hint = ""
 	}
-	inUTC := guess.NewChoice("if they are in UTC", "time-zone", "UTC")
-	inUTC.IsCurrent = true
-	d := doubt(append(choices, inUTC),
+	d := doubt(append(choices, inUTC()),
 		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example), hint)
 	if len(zones) > 1 || suggestion == "" || columnOf(except(t.options.Tags, t.options.advisedTags), t.names[at]) >= 0 {
 		t.doubts = append(t.doubts, d)
 		return nil
 	}
 	return &guess.DoubtError{Doubt: d}
+}
+
+// inUTC confirms the default zone.
+func inUTC() guess.Choice {
+	c := guess.NewChoice("if they are in UTC", "time-zone", "UTC")
+	c.IsCurrent = true
+	return c
 }
 
 // namesZone reports whether the name of a time column has its zone.

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// parse returns the table with these text columns and flags. Each word of lines is day,cost,cells…
+// parse returns the table with these text columns and flags. Each word of lines has a day, a cost and the cells.
 func parse(columns, lines string, flags ...string) (t table) {
 	t.columns = strings.Fields(columns)
 	for word := range strings.FieldsSeq(lines) {
@@ -40,10 +40,11 @@ func describe(remedies []guess.Remedy) string {
 		if r.Obstacle != "" {
 			text += " not, because " + r.Obstacle + ";"
 		}
+		words := []string{text}
 		for _, flag := range r.Flags {
-			text += " --" + flag.Name + "=" + strings.Join(flag.Values, ",")
+			words = append(words, "--"+flag.Name+"="+strings.Join(flag.Values, ","))
 		}
-		lines = append(lines, strings.TrimSpace(text+" "+r.File))
+		lines = append(lines, strings.Join(append(words, r.File), " "))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -105,7 +105,11 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 			later = table{columns: layouts[1]}.with(tagFlag("service"))
 		}
 		if rapid.Bool().Draw(t, "constant tag") {
-			earlier, later = earlier.with(tagFlag("shop=north")), later.with(tagFlag(append(later.named(), "shop=north")...))
+			earlier, later = earlier.with(
+				tagFlag("shop=north"),
+			), later.with(
+				tagFlag(append(later.named(), "shop=north")...),
+			)
 		}
 		first, last := rapid.IntRange(0, 8).Draw(t, "first day"), rapid.IntRange(21, daysMax-1).Draw(t, "last day")
 		later.lines = between(bill, first, last)
@@ -162,7 +166,9 @@ func TestAlternativesConserveTheTotal(t *testing.T) {
 		if rapid.Bool().Draw(t, "has a doubt") {
 			keep := input.roles().Choice("to confirm")
 			keep.IsCurrent = true
-			doubt := guess.Doubt{Choices: append(choices, keep, input.roles().WithoutTags("service").Choice("to merge"))}
+			doubt := guess.Doubt{
+				Choices: append(choices, keep, input.roles().WithoutTags("service").Choice("to merge")),
+			}
 			input.change = func(s *inbound.ImportSummary) { s.Doubts = []guess.Doubt{doubt, doubt} }
 		}
 

@@ -31,7 +31,10 @@ func (s *server) Send(_ context.Context, rows []merge.InputRow) error {
 			s.samples = slices.DeleteFunc(s.samples, isTied)
 			unclaimed = slices.DeleteFunc(unclaimed, isTied)
 		}
-		if i := slices.IndexFunc(unclaimed, func(o merge.InputRow) bool { return isTied(o) && o.Value == r.Value }); i >= 0 {
+		if i := slices.IndexFunc(
+			unclaimed,
+			func(o merge.InputRow) bool { return isTied(o) && o.Value == r.Value },
+		); i >= 0 {
 			unclaimed = slices.Delete(unclaimed, i, i+1)
 		} else {
 			s.samples = append(s.samples, r)
@@ -130,7 +133,11 @@ func (t table) constants() []string {
 func (t table) named() []string { return slices.DeleteFunc(slices.Clone(t.flags["tag"]), isConstant) }
 
 func (t table) roles() guess.Roles {
-	r := guess.Roles{Times: []string{"day"}, Values: []string{"cost"}, All: append([]string{"day", "cost"}, t.columns...)}
+	r := guess.Roles{
+		Times:  []string{"day"},
+		Values: []string{"cost"},
+		All:    append([]string{"day", "cost"}, t.columns...),
+	}
 	r.ID = strings.Join(t.flags["id"], "")
 	for _, column := range t.columns {
 		if column != r.ID && (len(t.named()) == 0 || slices.Contains(t.named(), column)) {
@@ -243,7 +250,9 @@ func (t table) Try(_ context.Context, c guess.Choice) error {
 
 type spool struct{ bytes.Buffer }
 
-func (s *spool) ReadAt(p []byte, at int64) (int, error) { return bytes.NewReader(s.Bytes()).ReadAt(p, at) }
+func (s *spool) ReadAt(p []byte, at int64) (int, error) {
+	return bytes.NewReader(s.Bytes()).ReadAt(p, at)
+}
 
 // imports uploads a table, and returns the remedies for its stop, or else for its warnings.
 func (s *server) imports(ctx context.Context, t table) ([]guess.Remedy, error) {
@@ -257,7 +266,9 @@ func (s *server) imports(ctx context.Context, t table) ([]guess.Remedy, error) {
 	return slices.Concat(shared, elsewhere, uploader.AdviseAlternatives(ctx, t, reply)), nil
 }
 
-func hasCommand(r guess.Remedy) bool { return r.Obstacle == "" && (len(r.Flags) > 0 || r.Deletion != nil) }
+func hasCommand(r guess.Remedy) bool {
+	return r.Obstacle == "" && (len(r.Flags) > 0 || r.Deletion != nil)
+}
 
 // after returns a copy of the server on which a remedy has been carried out.
 func (s *server) after(ctx context.Context, t table, r guess.Remedy) (*server, error) {
