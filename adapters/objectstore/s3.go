@@ -101,10 +101,24 @@ func credentialsOf(o Options) (*credentials.Credentials, error) {
 	case o.AccessKeyID != "" && o.SecretAccessKey != "":
 		return credentials.NewStaticV4(o.AccessKeyID, o.SecretAccessKey, o.SessionToken), nil
 	case o.AccessKeyID == "" && o.SecretAccessKey == "" && o.InstanceCredentials:
-		return credentials.New(&credentials.IAM{Endpoint: o.MetadataEndpoint, Region: o.Region}), nil
+		// The transport for S3 discards the response to a PUT, in which EC2 returns its session token (IMDSv2).
+		client := &http.Client{Timeout: o.StallTimeout}
+		return credentials.New(role{&credentials.IAM{Client: client, Endpoint: o.MetadataEndpoint, Region: o.Region}}), nil
 	}
 	return nil, invalidURL("s3:// needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
 		"or neither and S3_INSTANCE_CREDENTIALS=true")
+}
+
+// role provides the credentials of an instance, task or pod. Its errors would otherwise seem to come from the bucket.
+type role struct{ *credentials.IAM }
+
+// RetrieveWithCredContext implements credentials.Provider.
+func (r role) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	value, err := r.IAM.RetrieveWithCredContext(c)
+	if err != nil {
+		return value, fmt.Errorf("get the role's credentials for S3_INSTANCE_CREDENTIALS: %w", err)
+	}
+	return value, nil
 }
 
 // Init implements outbound.ObjectStore. A prefix needs no preparation, and a missing bucket fails every request.

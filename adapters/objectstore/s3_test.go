@@ -242,14 +242,22 @@ func TestInstanceCredentials(t *testing.T) {
 		t.Setenv(name, "") // They would name other addresses than the mock.
 	}
 	var asked atomic.Int64
+	var hasRole atomic.Bool
 	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)
-		if !strings.HasSuffix(r.URL.Path, "/role") {
+		switch { // as an instance that requires IMDSv2
+		case r.Method == http.MethodPut && r.URL.Path == "/latest/api/token":
+			w.Write([]byte("session"))
+		case r.Header.Get("X-Aws-Ec2-Metadata-Token") != "session":
+			w.WriteHeader(http.StatusUnauthorized)
+		case !hasRole.Load():
+			w.WriteHeader(http.StatusNotFound)
+		case strings.HasSuffix(r.URL.Path, "/role"):
+			w.Write([]byte(`{"Code": "Success", "AccessKeyId": "role-key", "SecretAccessKey": "s", "Token": "t",
+				"Expiration": "2999-01-01T00:00:00Z"}`))
+		default:
 			w.Write([]byte("role"))
-			return
 		}
-		w.Write([]byte(`{"Code": "Success", "AccessKeyId": "role-key", "SecretAccessKey": "s", "Token": "t",
-			"Expiration": "2999-01-01T00:00:00Z"}`))
 	}))
 	defer metadata.Close()
 	f := func(o objectstore.Options, want string, wantAsked bool) {
@@ -266,5 +274,7 @@ func TestInstanceCredentials(t *testing.T) {
 	f(objectstore.Options{}, "S3_INSTANCE_CREDENTIALS", false)
 	f(objectstore.Options{InstanceCredentials: true, AccessKeyID: "key", SecretAccessKey: "xx"},
 		"Credential=key/", false)
+	f(objectstore.Options{InstanceCredentials: true}, "credentials for S3_INSTANCE_CREDENTIALS: 404", true)
+	hasRole.Store(true)
 	f(objectstore.Options{InstanceCredentials: true}, "Credential=role-key/", true)
 }
