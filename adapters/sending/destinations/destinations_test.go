@@ -115,10 +115,10 @@ func TestRepetitionsAreToldFromLosses(t *testing.T) {
 	}
 }
 
-func TestSeriesLimitsAreToldFromRateLimits(t *testing.T) {
+func TestOnlyMimirsSeriesLimitIsFinal(t *testing.T) {
 	for text, want := range map[string]meaning{
 		"exceeded the active series limit, set to 10000 (err-mimir-max-active-series)": rejected,
-		"tenant is above active series limit":                                          rejected,
+		"tenant is above active series limit":                                          throttled,
 		"exceeded the ingestion rate limit (err-mimir-tenant-max-ingestion-rate)":      throttled,
 	} {
 		if got := responseOf(http.StatusTooManyRequests, errors.New(text)).meaning; got != want {

@@ -32,9 +32,9 @@ type response struct {
 }
 
 var (
-	boundsText      = regexp.MustCompile(`(?i)out.of.bounds|too.old|too.far`)
-	repetitionText  = regexp.MustCompile(`(?i)out.of.order|duplicate.(sample|timestamp)|409 Conflict`)
-	seriesLimitText = regexp.MustCompile(`(?i)active.series|series.limit`)
+	boundsText     = regexp.MustCompile(`(?i)out.of.bounds|too.old|too.far`)
+	repetitionText = regexp.MustCompile(`(?i)out.of.order|duplicate.(sample|timestamp)|409 Conflict`)
+	mimirLimitText = regexp.MustCompile(`err-mimir-max-active-series`)
 )
 
 // responses says what each response means; the first match counts. For the others the specification applies: network
@@ -50,8 +50,8 @@ var responses = []response{
 	{http.StatusForbidden, nil, blocked, "check the credentials and their permissions"},
 	{http.StatusNotFound, nil, blocked, "check the url; only an entry with a name keeps its backlog if you change it"},
 	{http.StatusRequestEntityTooLarge, nil, rejected, "lower max_samples_per_send"},
-	// A series limit of Mimir or Thanos lasts, and Mimir has stored the known series. A retry would hold these up.
-	{http.StatusTooManyRequests, seriesLimitText, rejected, "raise the limit, or drop series in write_relabel_configs"},
+	// At its series limit Mimir has stored the known series, which a retry would hold up. Thanos stores nothing.
+	{http.StatusTooManyRequests, mimirLimitText, rejected, "raise the limit, or drop series in write_relabel_configs"},
 	{http.StatusTooManyRequests, nil, throttled, ""},
 }
 
