@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,7 +50,8 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	}
 	event = event.Str("request_id", x.ID).Str("method", methodLabel(r.Method)).Str("route", x.Route).
 		Int("status", x.Status).
-		Int64("bytes", x.Sent).Dur("duration_ms", duration).Str("remote", r.RemoteAddr)
+		Int64("bytes", x.Sent).Dur("duration_ms", duration)
+	event = withAddresses(event, r)
 	if x.Authenticated {
 		event = event.Str("caller", x.Caller.Name())
 	}
@@ -66,6 +68,25 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 		event = event.Str("query", x.Query.Text).Str("span", x.Query.Span).Int64("samples_read", x.SamplesRead)
 	}
 	event.Msg(message)
+}
+
+// forwardedBytesMax bounds the field forwarded_for.
+const forwardedBytesMax = 256
+
+// withAddresses adds the address of the connection, and those that proxies claim to forward for. Any client can send
+// that header, and each proxy appends to it, so the end is the part to keep.
+func withAddresses(event *zerolog.Event, r *http.Request) *zerolog.Event {
+	event = event.Str("remote", r.RemoteAddr)
+	forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", ")
+	if forwarded == "" {
+		return event
+	}
+	return event.Str("forwarded_for", strings.Map(func(c rune) rune {
+		if c < ' ' || c > '~' {
+			return '?'
+		}
+		return c
+	}, forwarded[max(0, len(forwarded)-forwardedBytesMax):]))
 }
 
 func isWrite(route routes.Route, method string) bool {
@@ -132,7 +153,8 @@ func (s *Server) logAudit(x *response.Exchange, r *http.Request) {
 		logger = s.rejections.of(x.Caller.Name())
 	}
 	event := logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Str("request_id", x.ID).
-		Str("caller", x.Caller.Name()).Str("remote", r.RemoteAddr).Str("request", x.Audited).Int("status", x.Status)
+		Str("caller", x.Caller.Name())
+	event = withAddresses(event, r).Str("request", x.Audited).Int("status", x.Status)
 	for _, c := range x.Audit {
 		event = event.Str(c.Name, c.Value)
 	}

@@ -102,6 +102,35 @@ func basic(password string) string {
 	return r.Header.Get("Authorization")
 }
 
+func TestLogsHaveTheForwardedAddress(t *testing.T) {
+	rg := newRig(t, scoped(t))
+	rg.cluster.EXPECT().RemoveNode(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Removal{Gone: true}, nil)
+	f := func(want string, forwarded ...string) {
+		t.Helper()
+		for message, token := range map[string]string{"audit": "", "request": "wrong"} {
+			r := request("DELETE", "/cluster/nodes/a", "")
+			if token != "" {
+				r.Header.Set("Authorization", "Bearer "+token)
+			}
+			r.Header["X-Forwarded-For"] = forwarded
+			before := len(rg.log.String())
+			rg.do(r)
+			logged := rg.log.String()[before:]
+			if !strings.Contains(logged, `"message":"`+message) ||
+				strings.Count(logged, `"remote":"`+r.RemoteAddr+`",`+want) != strings.Count(logged, "\n") {
+				t.Errorf("logged %s, want %s in each line", logged, want)
+			}
+			if len(forwarded) == 0 && strings.Contains(logged, "forwarded_for") {
+				t.Errorf("logged %s without the header", logged)
+			}
+		}
+	}
+	f("")
+	f(`"forwarded_for":"10.0.0.7"`, "10.0.0.7")
+	f(`"forwarded_for":"?[2J\"??, 10.0.0.7"`, "\x1b[2J\"\xff\u202e", "10.0.0.7")
+	f(`"forwarded_for":"`+strings.Repeat("x", 246)+`, 10.0.0.7"`, strings.Repeat("x", 5000), "10.0.0.7")
+}
+
 // TestAudit checks that the log shows who changed what, even with LOG_LEVEL=error.
 func TestAudit(t *testing.T) {
 	rg := newRig(t, func(c *Config) {

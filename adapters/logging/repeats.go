@@ -111,7 +111,7 @@ func (r *RepeatFilter) Close() {
 }
 
 // incidental are the fields in which a line and its repetitions may differ.
-var incidental = []string{zerolog.TimestampFieldName, "request_id", "remote", "span"}
+var incidental = []string{zerolog.TimestampFieldName, "request_id", "remote", "forwarded_for", "span"}
 
 var digits = regexp.MustCompile(`[0-9]+`)
 

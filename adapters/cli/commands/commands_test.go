@@ -419,7 +419,7 @@ func TestAdministration(t *testing.T) {
 		"POST /cluster/rebalance":  `{"moves":[{"group":"shard 1","from":null,"to":"b"}]}`,
 		"POST /cluster/nodes":      `{"id":"c","role":"worker","address":"c:1"}`,
 		"DELETE /cluster/nodes/c":  `202 {"id":"c","state":"draining","replicas":3}`,
-		"GET /queries":             `{"running":[{"id":"r-1","node":"a","route":"/aggregate","query":"metric=cpu\u0026where=value%3E90","span":"from=2026-01-01T00:00:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500}],"slowest":[{"id":"rule-1","node":"a","route":"rule","query":"load + 1 > 5","span":"2026-01-02T03:04:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500,"samples_read":7}]}`,
+		"GET /queries":             `{"running":[{"id":"r-1","node":"a","caller":"grafana","route":"/aggregate","query":"metric=cpu\u0026where=value%3E90","span":"from=2026-01-01T00:00:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500}],"slowest":[{"id":"rule-1","node":"a","route":"rule","query":"load + 1 > 5","span":"2026-01-02T03:04:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500,"samples_read":7}]}`,
 		"DELETE /queries/r-1":      "204 ",
 		"GET /aggregate?metric=no": "",
 	}}
@@ -489,11 +489,11 @@ Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+
 	f.expect("node rm c --wait", 0, "c is removed; its process exits on its own, and its data directory can be deleted",
 		"GET /cluster", "DELETE /cluster/nodes/c")
 	f.expect("queries -o table", 0,
-		"ID   NODE  STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     2026-01-02 03:04:05  1.5s  -          "+
-			"   /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
+		"ID   NODE  CALLER   STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     grafana  2026-01-02 03:04:05  "+
+			"1.5s  -             /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
 	f.expect("queries --slow -o csv", 0,
-		"id,node,started,took,samples_read,query\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: "+
-			"load + 1 > 5", "GET /queries")
+		"id,node,started,took,samples_read,query,caller\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: "+
+			"load + 1 > 5,", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
 	f.expect("queries end", 2, "unknown command")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 type queryResponse struct {
 	ID       string
 	Node     string
+	Caller   string // the name of its token
 	Route    string
 	Query    string
 	Span     string // the queried time range
@@ -45,9 +47,9 @@ func (c *factory) queries() *cobra.Command {
 	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
 		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/queries"}, func(q queriesResponse) *show.Table {
 			if slow {
-				return queryTable(q.Slowest)
+				return s.queryTable(q.Slowest)
 			}
-			return queryTable(q.Running)
+			return s.queryTable(q.Running)
 		})
 		return err
 	})
@@ -61,14 +63,21 @@ func runKillQuery(ctx context.Context, s *session) error {
 	return s.outf("ended %s", s.args[0])
 }
 
-func queryTable(queries []queryResponse) *show.Table {
-	t := &show.Table{Columns: []string{"id", "node", "started", "took", "samples_read", "query"}}
+// queryTable has the caller before the query, which may be long. In CSV it comes last, since programs count columns.
+func (s *session) queryTable(queries []queryResponse) *show.Table {
+	columns := []string{"id", "node", "started", "took", "samples_read", "query"}
+	callerAt := slices.Index(columns, "started")
+	if s.flags.output == formatCSV {
+		callerAt = len(columns)
+	}
+	t := &show.Table{Columns: slices.Insert(columns, callerAt, "caller")}
 	for _, q := range queries {
 		samples := any(nil)
 		if q.Samples != nil {
 			samples = *q.Samples
 		}
-		t.Add(q.ID, q.Node, q.Started, time.Duration(q.Duration)*time.Millisecond, samples, q.text())
+		row := []any{q.ID, q.Node, q.Started, time.Duration(q.Duration) * time.Millisecond, samples, q.text()}
+		t.Add(slices.Insert(row, callerAt, any(q.Caller))...)
 	}
 	return t
 }
