@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"io"
@@ -147,8 +148,7 @@ func (c *Client) try(ctx context.Context, r Request, token string, use func(io.R
 		}
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
 			return 0, fault.Newf(fault.Unavailable, "untrusted_server",
-				"the certificate of %s is not trusted: %v; pass the certificate of its CA with --ca",
-				c.URL(), cause(err))
+				"the certificate of %s is not trusted: %v; %s", c.URL(), cause(err), certificateRemedy(err))
 		}
 		if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" { // a TLS alert
 			return 0, fault.Newf(fault.Unavailable, "tls_rejected",
@@ -167,6 +167,17 @@ func (c *Client) try(ctx context.Context, r Request, token string, use func(io.R
 		r.Header(resp.Header)
 	}
 	return resp.StatusCode, use(resp.Body)
+}
+
+// certificateRemedy says what to do about a certificate that failed verification.
+func certificateRemedy(err error) string {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return "renew the certificate, or correct this machine's clock"
+	}
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return "use one of its names in --server, or issue a certificate for this one"
+	}
+	return "pass the certificate of its CA with --ca"
 }
 
 func (c *Client) request(ctx context.Context, r Request, token string) (*http.Request, error) {
