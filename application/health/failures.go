@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -31,6 +32,15 @@ func (f *Failures) note(ctx context.Context, id shard.ID, err error) {
 			f.mu.errs = map[shard.ID]error{}
 		}
 		f.mu.errs[id] = err
+	}
+}
+
+// forgetFullDisk forgets a shard's failure if a full disk caused it.
+func (f *Failures) forgetFullDisk(id shard.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.mu.errs[id]; err != nil && fault.KindOf(err) == fault.DiskFull {
+		delete(f.mu.errs, id)
 	}
 }
 
@@ -77,6 +87,16 @@ type compactor struct {
 // Compactor wraps next and records its failed compactions.
 func (f *Failures) Compactor(next outbound.ShardKeeper) outbound.ShardKeeper {
 	return compactor{next, f}
+}
+
+// NeedsCompaction implements outbound.ShardKeeper. A compaction that lacked space may not be needed any more, and then
+// no later one would clear its failure. Other failures, such as a file that cannot be read, stay.
+func (m compactor) NeedsCompaction(id shard.ID) bool {
+	needed := m.ShardKeeper.NeedsCompaction(id)
+	if !needed {
+		m.failures.forgetFullDisk(id)
+	}
+	return needed
 }
 
 // Compact implements outbound.ShardKeeper.

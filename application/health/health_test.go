@@ -16,6 +16,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -371,6 +372,26 @@ func TestFailuresLastUntilASuccess(t *testing.T) {
 	flush(stopped, 3, broken, "shard 1: broken")
 	delete(own, 1)
 	flush(t.Context(), 2, nil, "") // nobody will flush shard 1 here again
+}
+
+func TestCompactionThatLackedSpaceIsForgottenOnceUnneeded(t *testing.T) {
+	f := func(failure error, isNeeded, wantReported bool) {
+		t.Helper()
+		keeper := outboundmock.NewMockShardKeeper(gomock.NewController(t))
+		keeper.EXPECT().Compact(gomock.Any(), shard.ID(1), false).Return(false, failure)
+		keeper.EXPECT().NeedsCompaction(shard.ID(1)).Return(isNeeded)
+		var failures health.Failures
+		compactor := failures.Compactor(keeper)
+		_, _ = compactor.Compact(t.Context(), 1, false)
+		compactor.NeedsCompaction(1)
+		if got := failures.Describe(here{1: true}); (got != "") != wantReported {
+			t.Errorf("after %v: %q, want a problem: %v", failure, got, wantReported)
+		}
+	}
+	full := fault.New(fault.DiskFull, "disk_full", "the disk is full")
+	f(full, false, false)
+	f(full, true, true)
+	f(errors.New("unreadable"), false, true)
 }
 
 func (h here) Shards() (all []outbound.ShardStatus) {

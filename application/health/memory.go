@@ -41,6 +41,6 @@ func (m *Member) findMemoryShort() string {
 	}
 	const step = 256 << 20
 	return fmt.Sprintf("this node has %s of memory but needs %s for about %d active series, so each sample costs more "+
-		"CPU time; give it more memory, add nodes, or send fewer series",
+		"CPU time; give it more memory and restart it, add nodes, or send fewer series",
 		size(m.MemoryBytes), size((needed+step-1)/step*step), series)
 }
