@@ -31,7 +31,9 @@ type (
 		Sealed   sealedJSON        `json:"sealed,omitzero"`
 		Problems map[string]string `json:"problems,omitempty"`
 
-		MakesBackups bool `json:"makes_backups,omitempty"`
+		MakesBackups bool     `json:"makes_backups,omitempty"`
+		CutFrom      []string `json:"cut_from,omitempty"`
+		DiskFailed   bool     `json:"disk_failed,omitempty"`
 	}
 	sealedJSON struct {
 		Files             int   `json:"files"`
@@ -137,6 +139,10 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 		node := nodeJSON{
 			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
 			Sealed: sealedJSONOf(n.Upkeep), Problems: n.Problems, MakesBackups: n.MakesBackups,
+			DiskFailed: n.DiskFailed,
+		}
+		for _, other := range n.CutFrom {
+			node.CutFrom = append(node.CutFrom, other.String())
 		}
 		response.MixedVersions = response.MixedVersions || n.Version != "" && version != "" && n.Version != version
 		version = cmp.Or(n.Version, version)

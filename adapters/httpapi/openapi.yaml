@@ -2318,6 +2318,8 @@ components:
               clock_offset_ms: {type: integer, description: "Positive if its clock is ahead of the cluster time, which is the median of all clocks; omitted if unknown"}
               version: {type: string, description: "The program version, from its last report"}
               makes_backups: {type: boolean, description: "True if it has reported a schedule of backups; otherwise omitted"}
+              cut_from: {type: array, items: {type: string}, description: "The live nodes to which it has no working link; omitted if there are none"}
+              disk_failed: {type: boolean, description: "True if its disk has stalled or is much slower than the others; otherwise omitted"}
               sealed:
                 type: object
                 description: Its sealed files and the work on them, from its last report; omitted if there are neither

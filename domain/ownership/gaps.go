@@ -14,7 +14,7 @@ const (
 	NodeDown   Cause = iota // only nodes that are down have the task
 	NodeCutOff              // the nodes that have it cannot reach the leaders of all shards
 	NoReceiver              // the nodes that have it lack a receiver that another node has
-	DiskFull                // the nodes that have it have full disks
+	DiskFull                // a shard has no quorum of replicas with disk space
 	Causes                  // the number of causes
 )
 
@@ -22,7 +22,7 @@ const (
 type Gap struct {
 	Cause Cause
 	Tasks [Kinds]int
-	Nodes []cluster.NodeID // that have these tasks
+	Nodes []cluster.NodeID // that have these tasks, or the full disks
 }
 
 // Gaps returns the configured work that no node can do, with at most one entry for each cause.
@@ -55,9 +55,13 @@ func (v *View) Gaps() []Gap {
 		add(&v.Down[i])
 	}
 	for i := range v.nodes {
-		if n := &v.nodes[i]; n.blocked || n.DiskFull || v.lacksReceiver(n) { // any other node can do all of its tasks
+		// Any other node can do all of its tasks.
+		if n := &v.nodes[i]; n.blocked || v.Shortage.Exists() || v.lacksReceiver(n) {
 			add(n.Report)
 		}
+	}
+	if g := &gaps[DiskFull]; len(g.Nodes) > 0 {
+		g.Nodes = slices.Clone(v.Shortage.Nodes)
 	}
 	return slices.DeleteFunc(gaps[:], func(g Gap) bool { return len(g.Nodes) == 0 })
 }
@@ -74,7 +78,7 @@ func (v *View) gapCause(t Task) (_ Cause, isGap bool) {
 		return NodeCutOff, true
 	}
 	// Alerting rules are still evaluated and sent on a full disk, so that the alert about it goes out.
-	return DiskFull, best.losesResults(t) && t.Kind != AlertingGroup && t.Kind != Router
+	return DiskFull, v.Shortage.Exists() && t.storesSamples() && t.Kind != AlertingGroup && t.Kind != Router
 }
 
 // lacksReceiver reports whether another member has a kind of receiver that the node does not have.

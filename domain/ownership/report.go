@@ -38,7 +38,7 @@ type Status struct {
 	Files int
 	// Rejected is set when a configuration file is invalid, so the node works with an older version or without it.
 	Rejected bool
-	// DiskFull is set when the node rejects writes, so its scrapes and the results of its rules are lost.
+	// DiskFull is set when the node's disk has less free space than it reserves.
 	DiskFull bool
 	// Disk is how quickly the node writes its Raft log.
 	Disk Disk

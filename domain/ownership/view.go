@@ -16,6 +16,21 @@ type Reports struct {
 	Down []Report
 	// Unknown is the number of members of which there is no report.
 	Unknown int
+	// Shortage is what FullNodes means for the shards.
+	Shortage cluster.Shortage
+}
+
+// FullNodes returns the nodes whose disk is full. That includes those that went down with a full disk, as a node does
+// that has used up its reserve.
+func (r Reports) FullNodes() (nodes []cluster.NodeID) {
+	for _, reports := range [][]Report{r.Live, r.Down} {
+		for i := range reports {
+			if reports[i].DiskFull {
+				nodes = append(nodes, reports[i].Node)
+			}
+		}
+	}
+	return nodes
 }
 
 // Members returns the number of nodes in the cluster.
@@ -93,6 +108,16 @@ func (v *View) Cuts(id cluster.NodeID) int {
 	return 0
 }
 
+// CutFrom returns the live nodes from which a node is cut off.
+func (v *View) CutFrom(id cluster.NodeID) (others []cluster.NodeID) {
+	for _, link := range v.links {
+		if end := slices.Index(link[:], id); end >= 0 {
+			others = append(others, link[1-end])
+		}
+	}
+	return others
+}
+
 func (v *View) find(id cluster.NodeID) *node {
 	for i := range v.nodes {
 		if v.nodes[i].Node == id {
@@ -149,7 +174,7 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 	return cmp.Or(
 		cmp.Compare(a.receivers(t, Unconfigured), b.receivers(t, Unconfigured)),
 		falseFirst(a.blocked, b.blocked),
-		falseFirst(a.losesResults(t), b.losesResults(t)),
+		falseFirst(a.lacksSpace(t), b.lacksSpace(t)),
 		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
 		cmp.Compare(a.routingFailures(t), b.routingFailures(t)),
 		falseFirst(a.Disk.State == DiskFailed, b.Disk.State == DiskFailed),
@@ -161,10 +186,10 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 	)
 }
 
-// losesResults reports whether the node's full disk keeps it from storing the samples of a task.
-func (n *node) losesResults(t Task) bool {
-	return n.DiskFull && t.Kind != Heartbeat && t.Kind != Destination
-}
+// lacksSpace reports whether the node's disk is full, and a task stores samples. Such a node may stop at any time.
+func (n *node) lacksSpace(t Task) bool { return n.DiskFull && t.storesSamples() }
+
+func (t Task) storesSamples() bool { return t.Kind != Heartbeat && t.Kind != Destination }
 
 // receivers counts the kinds of receivers that a task needs and that are in this state on the node.
 func (n *node) receivers(t Task, state Delivery) (count int) {
@@ -238,6 +263,12 @@ func (v *View) Problems(id cluster.NodeID) map[string]string {
 		}
 	}
 	return nil
+}
+
+// IsDiskFull reports whether a live node's disk is full.
+func (v *View) IsDiskFull(id cluster.NodeID) bool {
+	n := v.find(id)
+	return n != nil && n.DiskFull
 }
 
 // IsCorrupt reports whether a live node has found its replica of a shard corrupt.

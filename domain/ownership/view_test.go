@@ -178,7 +178,10 @@ func TestGaps(t *testing.T) {
 	f(view("a full", "b"))
 	f(view("a", "b noca down"))
 	f(view("a empty", "b noca down"), gap(ownership.NodeDown, 1, 1, "b"))
-	f(view("a full", "b empty"), gap(ownership.DiskFull, 1, 0, "a"))
+	f(view("a full", "b empty"))
+	short := view("a", "b full empty", "c full down").Reports
+	short.Shortage = cluster.Shortage{Shards: []shard.ID{0}, Nodes: short.FullNodes()}
+	f(ownership.NewView(short), gap(ownership.DiskFull, 1, 0, "b", "c"))
 	f(view("a leads cut:b", "b leads", "c"))
 	f(view("a empty", "b down", "c down"), gap(ownership.NodeDown, 1, 1, "b", "c"))
 	f(view("a mute", "b empty"), gap(ownership.NoReceiver, 0, 1, "a"))

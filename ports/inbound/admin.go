@@ -36,6 +36,10 @@ type NodeOverview struct {
 	MakesBackups bool
 	// Problems has the messages of the problems that degrade the node, by code; none if unknown.
 	Problems map[string]string
+	// CutFrom lists the live nodes to which the node has no working link.
+	CutFrom []cluster.NodeID
+	// DiskFailed says that the node's disk has stalled, or is much slower than the others.
+	DiskFailed bool
 }
 
 // MetaOverview describes the meta group.

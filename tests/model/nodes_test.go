@@ -118,7 +118,13 @@ func (w *world) restartWith(n *fleet.Node, binary string) error {
 
 func (w *world) restart() error {
 	n := pick(w, w.Nodes...)
-	return w.restartWith(n, n.Binary)
+	wait := func(until string) func() error {
+		return func() error {
+			return w.await(time.Minute, commandWith(nil, "node", "wait", n.Name, "--until", until, "--timeout", "0"))
+		}
+	}
+	restart := func() error { return w.restartWith(n, n.Binary) }
+	return inOrder(w.healNodes, wait("safe-to-stop"), restart, wait("caught-up"))
 }
 
 // restartFaulty restarts a node during its fault, as an operator would. Only a bad disk may fail the shutdown.

@@ -37,16 +37,25 @@ func (c *factory) node() *cobra.Command {
 		Use: "rm NODE", Short: "drain a node and remove it from the cluster",
 		Long: "The node's replicas move to other nodes first, then its process exits. In a terminal it prompts for " +
 			"confirmation.",
-		ValidArgsFunction: c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
-			return s.nodeIDs(ctx)
-		}),
+		ValidArgsFunction: c.completeNodes(),
 	}, func(ctx context.Context, s *session) error { return runNodeRemove(ctx, s, wait) })
 	rm.Flags().BoolVar(&wait, "wait", false, "wait until the node is removed")
 	c.addYesFlag(rm)
 
-	cmd := &cobra.Command{Use: "node", Short: "list, add and remove nodes"}
-	cmd.AddCommand(ls, add, rm)
+	cmd := &cobra.Command{Use: "node", Short: "list, add and remove nodes, or wait for one"}
+	cmd.AddCommand(ls, add, rm, c.nodeWait())
 	return cmd
+}
+
+func (c *factory) completeNodes() cobra.CompletionFunc {
+	return c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
+		return s.nodeIDs(ctx)
+	})
+}
+
+func noSuchNode(node string, members []string) error {
+	return fault.Newf(fault.NotFound, "no_node", "there is no node %s in the cluster; it has %s",
+		node, strings.Join(members, ", "))
 }
 
 func runNodeList(ctx context.Context, s *session) error {
@@ -134,8 +143,7 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 		return err
 	}
 	if members := cluster.nodeIDs(); !slices.Contains(members, node) { // the server would report it as already removed
-		return fault.Newf(fault.NotFound, "no_node", "there is no node %s in the cluster; it has %s",
-			node, strings.Join(members, ", "))
+		return noSuchNode(node, members)
 	}
 	s.notef("%s", cluster.describeRemoval(node))
 	if slices.Equal(cluster.backupNodes(node), []string{node}) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -33,6 +34,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		FormatLevel: state.FormatLevel(),
 		Meta:        inbound.MetaOverview{Leader: leader, Members: state.Meta().Replicas},
 	}
+	health := s.Health.View()
 	for _, n := range state.Nodes() {
 		r, known := heard[n.ID()]
 		reachable := r.Age <= lead.SilentAfter
@@ -41,8 +43,9 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 		}
 		overview.Nodes = append(overview.Nodes, inbound.NodeOverview{
 			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
-			ClockOffset: r.ClockOffset, Version: r.Version, Problems: s.Health.Problems(n.ID()), Upkeep: r.Upkeep,
-			MakesBackups: r.MakesBackups,
+			ClockOffset: r.ClockOffset, Version: r.Version, Problems: health.Problems(n.ID()), Upkeep: r.Upkeep,
+			MakesBackups: r.MakesBackups, CutFrom: health.CutFrom(n.ID()),
+			DiskFailed: health.DiskState(n.ID()) == ownership.DiskFailed,
 		})
 	}
 	own := heard[s.Self]

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -63,8 +64,8 @@ type Membership interface {
 
 // NodeHealth knows the health of all nodes.
 type NodeHealth interface {
-	// Problems returns, without blocking, the messages of the problems that degrade a node, by code.
-	Problems(id cluster.NodeID) map[string]string
+	// View returns their newest reports, without blocking.
+	View() *ownership.View
 }
 
 // Service serves operators' requests. It is safe for concurrent use.

@@ -92,13 +92,22 @@ func (t *Tracker) Cuts(id cluster.NodeID) int { return t.View().Cuts(id) }
 // DiskState returns the state of a node's disk.
 func (t *Tracker) DiskState(id cluster.NodeID) ownership.DiskState { return t.View().DiskState(id) }
 
+// IsDiskFull reports whether a live node's disk is full.
+func (t *Tracker) IsDiskFull(id cluster.NodeID) bool { return t.View().IsDiskFull(id) }
+
+// Shortage returns the shards that lack disk space. isFull replaces this node's own report, which lags behind its disk.
+func (t *Tracker) Shortage(isFull bool) cluster.Shortage {
+	full := slices.DeleteFunc(t.View().FullNodes(), func(id cluster.NodeID) bool { return id == t.c.Self })
+	if isFull {
+		full = append(full, t.c.Self)
+	}
+	return t.c.Cluster.State().Shortage(full)
+}
+
 // IsCorrupt reports whether a live node has found its replica of a shard corrupt.
 func (t *Tracker) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
 	return t.View().IsCorrupt(node, id)
 }
-
-// Problems returns the problems that a node reports, or none if it is down.
-func (t *Tracker) Problems(id cluster.NodeID) map[string]string { return t.View().Problems(id) }
 
 // Offer implements outbound.Ownership.
 func (t *Tracker) Offer(kind ownership.Kind, ids []uint64) {
@@ -203,12 +212,15 @@ func (t *Tracker) refresh(status ownership.Status) {
 
 // update makes a change with the lock held, and publishes the resulting view.
 func (t *Tracker) update(change func()) {
-	members, now := t.c.Cluster.State().Nodes(), t.c.Clock.Monotonic()
+	state := t.c.Cluster.State()
+	members, now := state.Nodes(), t.c.Clock.Monotonic()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	change()
 	t.setMembers(members)
-	view := ownership.NewView(t.collect(members, now))
+	reports := t.collect(members, now)
+	reports.Shortage = state.Shortage(reports.FullNodes())
+	view := ownership.NewView(reports)
 	t.publish(members)
 	if before := t.view.Swap(view); before != nil && !slices.EqualFunc(before.Live, view.Live, isEquivalent) {
 		t.announce()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
 
@@ -39,5 +38,5 @@ func (NoNodes) SpanHosts() bool { return false }
 // Healthy is the admin.NodeHealth of nodes without problems.
 type Healthy struct{}
 
-// Problems implements admin.NodeHealth.
-func (Healthy) Problems(cluster.NodeID) map[string]string { return nil }
+// View implements admin.NodeHealth.
+func (Healthy) View() *ownership.View { return ownership.NewView(ownership.Reports{}) }

@@ -1,0 +1,147 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// The conditions of node wait.
+const (
+	safeToStop = "safe-to-stop"
+	caughtUp   = "caught-up"
+)
+
+const (
+	waitTimeoutDefault = 5 * time.Minute
+	// waitRound is the pause between two responses that are compared. A running node reports every second.
+	waitRound = 2 * time.Second
+)
+
+func (c *factory) nodeWait() *cobra.Command {
+	var w nodeWaiter
+	cmd := c.clientCommand(&cobra.Command{
+		Use: "wait [NODE]", Short: "wait until a node can be stopped, or has caught up; exit code 0 once it is so",
+		Long: "A node is safe to stop when every Raft group has a quorum of other replicas that are live and have " +
+			"caught up. Groups with fewer than three replicas never have one: the command says that they will " +
+			"pause, and succeeds. Without NODE, it is the node that responds.",
+		ValidArgsFunction: c.completeNodes(),
+	}, func(ctx context.Context, s *session) error { return w.run(ctx, s) })
+	cmd.Flags().StringVar(&w.until, "until", "", "the `condition`: safe-to-stop or caught-up; required")
+	cmd.Flags().DurationVar(&w.timeout, "timeout", waitTimeoutDefault, "exit with 1 after this long; 0 checks once")
+	cli.CompleteFlag(cmd, "until", cli.CompleteValues(safeToStop, caughtUp))
+	return cmd
+}
+
+// nodeWaiter is one run of node wait.
+type nodeWaiter struct {
+	until   string
+	timeout time.Duration
+	node    string // "" until the responding node has said its name
+}
+
+func (w *nodeWaiter) run(ctx context.Context, s *session) error {
+	if w.until != safeToStop && w.until != caughtUp {
+		return fault.Field("--until", "is "+strconv.Quote(w.until), safeToStop+" or "+caughtUp)
+	}
+	if w.timeout < 0 {
+		return fault.Field("--timeout", "is "+w.timeout.String(), "a duration such as 10m")
+	}
+	if len(s.args) > 0 {
+		w.node = s.args[0]
+	}
+	deadline := time.Now().Add(w.timeout)
+	var before *replicationResponse
+	for shown := ""; ; {
+		now, err := w.fetch(ctx, s)
+		var obstacle string
+		switch {
+		case err != nil && !isWorthWaiting(err):
+			return err
+		case err != nil:
+			obstacle = show.Escape(fault.From(err).Message())
+		case before != nil:
+			found := w.check(progress{before: before, now: now})
+			if obstacle = show.Escape(found.String()); obstacle == "" {
+				return s.outf("%s", show.Escape(w.success(now)))
+			}
+		}
+		if obstacle != "" && !time.Now().Before(deadline) {
+			return fault.Newf(fault.Timeout, "timeout", "not %s after %v: %s",
+				strings.ReplaceAll(w.until, "-", " "), w.timeout, obstacle)
+		}
+		if obstacle != "" && obstacle != shown {
+			s.notef("waiting: %s", obstacle)
+			shown = obstacle
+		}
+		before = now
+		if err := client.Pause(ctx, waitRound); err != nil {
+			return err
+		}
+	}
+}
+
+// isWorthWaiting reports whether an error may be that of a node that is starting.
+func isWorthWaiting(err error) bool {
+	return client.IsBusy(err) && !slices.Contains([]string{"untrusted_server", "tls_rejected"}, fault.From(err).Code())
+}
+
+// fetch returns the state of a cluster that has the node.
+func (w *nodeWaiter) fetch(ctx context.Context, s *session) (*replicationResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	var err error
+	if w.node == "" {
+		var h healthResponse
+		h, err = fetchJSON[healthResponse](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+		w.node = h.NodeID
+	}
+	var c replicationResponse
+	if err == nil {
+		c, err = fetchJSON[replicationResponse](ctx, s, client.Request{Path: "/cluster"})
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fault.Newf(fault.Unavailable, "no_server", "%s did not respond within %v", s.URL(), statusTimeout)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var members []string
+	for _, n := range c.Nodes {
+		members = append(members, n.ID)
+	}
+	if !slices.Contains(members, w.node) {
+		return nil, noSuchNode(w.node, members)
+	}
+	return &c, nil
+}
+
+func (w *nodeWaiter) check(p progress) obstacles {
+	if w.until == caughtUp {
+		return p.obstaclesToCatchUp(w.node)
+	}
+	return p.obstaclesToStop(w.node)
+}
+
+func (w *nodeWaiter) success(c *replicationResponse) string {
+	if w.until == caughtUp {
+		return w.node + " has caught up"
+	}
+	if paused := c.pausedBy(w.node); paused != (groupCount{}) {
+		return fmt.Sprintf("%s can be stopped, but %v will pause until it is back, for lack of a spare replica",
+			w.node, paused)
+	}
+	return w.node + " can be stopped: every group keeps a quorum"
+}
