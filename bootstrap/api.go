@@ -61,8 +61,8 @@ func (m *member) buildRequests(placement shard.Map) {
 	m.writer = ingest.New(ingest.Options{
 		Shards: placement, Proposer: m.proposer, WriteGate: m.rivals.GuardWrites(m.storage.shards),
 		Series:       ingest.TrustedSeries{ShardWriter: m.storage.shards, Replicas: m.replication},
-		DeletionGate: m.deletionGate,
-		Limits:       n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
+		DeletionGate: m.deletionGate, Space: m,
+		Limits: n.config.SeriesLimits(), Ending: n.config.EndingPolicy(),
 		Clock: m.clock, Timer: n.clock, Entropy: system.Entropy{}, Features: m.view,
 		Leader: m.replies, TimeGate: clustermember.TimeGate{Replies: m.replies, View: m.view},
 	})

@@ -98,7 +98,7 @@ func (m *member) buildHealth() {
 	m.health = &health.Member{
 		View: m.view, Cluster: m.heartbeat, Locator: m.locator, Replicas: m.replication, Damage: m.replicas,
 		Storage: m.storage.shards, Leader: m.local, Keys: m.machine, Retention: m.retention, Backups: m.schedule,
-		FlushFailures: &m.flushFailures, CompactionFailures: &m.compactionFailures,
+		FlushFailures: &m.flushFailures, CompactionFailures: &m.compactionFailures, Space: m,
 		SeriesCache: m.node.series, MemoryBytes: m.node.config.Memory.Machine,
 		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableBytesMax,
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,

@@ -81,6 +81,9 @@ func (m *member) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
 	return m.owners.IsCorrupt(node, id)
 }
 
+// Shortage implements ingest.Space.
+func (m *member) Shortage(isFull bool) cluster.Shortage { return m.owners.Shortage(isFull) }
+
 func dialFor(peers *rpc.Peers, purpose link.Purpose) func(context.Context, cluster.NodeID) (net.Conn, error) {
 	return func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
 		return peers.Dial(ctx, node, purpose)

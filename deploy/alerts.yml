@@ -36,7 +36,7 @@ groups:
         expr: raftmetrics_disk_free_bytes < raftmetrics_disk_reserved_bytes
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} rejects writes: only {{ $value | humanize1024 }}B of its disk are free"
+          summary: "the disk of {{ $labels.instance }} is full: only {{ $value | humanize1024 }}B are free"
           runbook: docs/reference/alerts.md#raftmetricsdiskfull
       # Probes fail during every restart, and a burst of errors at a failover stays in the range for five minutes.
       - alert: RaftMetricsServerErrors

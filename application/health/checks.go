@@ -54,7 +54,7 @@ func (i *Inspector) Attach(m *Member) { i.member.Store(m) }
 // should see it, a metric in package telemetry and an alert in deploy/alerts.yml.
 func (i *Inspector) Checks() []Check {
 	return []Check{
-		{Code: "disk_full", Rejects: true, Find: i.Disk.findFull},
+		{Code: "disk_full", Rejects: true, Find: i.findFullDisks},
 		{Code: "disk_filling", Find: i.Disk.findFilling()},
 		{Code: "disk_failed", Find: i.ofMember((*Member).findFailedDisks)},
 		{Code: "disk_slow", After: ClusterAfter, Find: i.ofMember((*Member).findSlowDisks)},
@@ -98,6 +98,17 @@ func (i *Inspector) ofMember(find func(*Member) string) func() string {
 		}
 		return ""
 	}
+}
+
+func (i *Inspector) findFullDisks() string {
+	own := i.Disk.findFull()
+	if m := i.member.Load(); m != nil {
+		return LacksSpace(own, m.Space.Shortage(own != ""))
+	}
+	if own != "" {
+		return own + "; free some space"
+	}
+	return ""
 }
 
 func (i *Inspector) findImpeded() string {

@@ -47,6 +47,12 @@ type Files interface {
 	BadBlocks() []string
 }
 
+// Space knows which disks of the cluster are full.
+type Space interface {
+	// Shortage returns, without blocking, the shards that lack space, given whether this node's own disk is full.
+	Shortage(isFull bool) cluster.Shortage
+}
+
 // Storage is the storage of this node's shards.
 type Storage interface {
 	outbound.ShardWriter
@@ -61,6 +67,7 @@ type Member struct {
 	Cluster     Membership
 	Locator     outbound.Locator
 	Reports     NodeReports
+	Space       Space
 	Replicas    outbound.ReplicaStatus
 	Damage      Damage
 	Storage     Storage

@@ -37,10 +37,23 @@ func DiskFull(free, least int64) string {
 	if free >= least {
 		return ""
 	}
-	return fmt.Sprintf(
-		"writes are rejected: the disk of DATA_DIR has %s free, less than the %s that must stay free; free some space",
-		size(free), size(least),
-	)
+	return fmt.Sprintf("the disk of DATA_DIR has %s free, less than the %s that must stay free", size(free), size(least))
+}
+
+// LacksSpace describes what full disks mean for writes. own is the result of DiskFull for this node.
+func LacksSpace(own string, shortage cluster.Shortage) string {
+	switch {
+	case shortage.Exists() && own != "":
+		return fmt.Sprintf("writes are rejected for %s, because %v: %s; free some space",
+			NameShards(shortage.Shards), shortage, own)
+	case shortage.Exists():
+		return fmt.Sprintf("writes are rejected for %s, because %v; free some space there",
+			NameShards(shortage.Shards), shortage)
+	case own != "":
+		return own + "; writes continue because other replicas have space, but this node stops when it has none " +
+			"left; free some space"
+	}
+	return ""
 }
 
 // DiskFilling checks the free bytes at a monotonic time, and remembers them in f.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -16,7 +17,10 @@ import (
 //
 // The series were accepted once, so a limit does not reject them, but ends those that have only closed days.
 func (r *Recorder) Load(ctx context.Context, id shard.ID, at archive.Boundary, columns outbound.Columns) error {
-	if err := r.options.WriteGate.Admit(ctx, sampleBytes*len(columns.Values)); err != nil {
+	if err := r.admitTo(ctx, admission{
+		bytes:   sampleBytes * len(columns.Values),
+		touches: func(shards []shard.ID) bool { return slices.Contains(shards, id) },
+	}); err != nil {
 		return err
 	}
 	columns.Limits = r.options.Limits

@@ -55,6 +55,7 @@ type Options struct {
 	Ending    outbound.EndingPolicy // for shards at their limits, where series end after idleAtLimit at the latest
 	Proposer  outbound.BatchProposer
 	WriteGate outbound.ShardWriter
+	Space     Space // nil if only this node's disk counts
 	// DeletionGate is nil for storage without files.
 	DeletionGate *DeletionGate
 	Clock        outbound.Clock
@@ -160,17 +161,14 @@ func (r *Recorder) admit(ctx context.Context, req inbound.RecordRequest) error {
 			return err
 		}
 	}
-	var err error
-	bytes := sampleBytes * len(req.Observations)
+	a := admission{
+		bytes: sampleBytes * len(req.Observations), useReserve: req.UseReserve,
+		touches: func(shards []shard.ID) bool { return r.touches(req.Observations, shards) },
+	}
 	for _, identity := range req.Identities {
-		bytes += eventIDFactor * len(identity.ID.Packed())
+		a.bytes += eventIDFactor * len(identity.ID.Packed())
 	}
-	if req.UseReserve {
-		err = r.options.WriteGate.AdmitToReserve(ctx, bytes)
-	} else {
-		err = r.options.WriteGate.Admit(ctx, bytes)
-	}
-	if err != nil {
+	if err := r.admitTo(ctx, a); err != nil {
 		return fmt.Errorf("admit write: %w", err)
 	}
 	return nil

@@ -235,9 +235,10 @@ type ShardWriter interface {
 
 	// A proposed write can no longer be rejected, so it must be admitted first.
 
-	// Admit waits until bytes more of recent samples fit into memory. If ctx ends first, it returns Exhausted
-	// (memtable_full) with a time after which to retry. It returns DiskFull (disk_full) at once while free disk
-	// space is below the low-water mark.
+	// AwaitMemory waits until bytes more of recent samples fit into memory. If ctx ends first, it returns Exhausted
+	// (memtable_full) with a time after which to retry.
+	AwaitMemory(ctx context.Context, bytes int) error
+	// Admit is AwaitMemory, but returns DiskFull (disk_full) at once while free disk space is below the low-water mark.
 	Admit(ctx context.Context, bytes int) error
 	// AdmitToReserve is Admit with a much lower low-water mark, for the writes on which alerts depend.
 	AdmitToReserve(ctx context.Context, bytes int) error

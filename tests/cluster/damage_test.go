@@ -214,8 +214,7 @@ const (
 	diskBlockBytes = 1 << 20
 )
 
-// TestDiskFull fills a node's small disk. The node rejects writes with 507 and serves reads, the others keep working,
-// and it recovers when space is freed.
+// TestDiskFull fills a node's small disk. It keeps serving writes and reads, and recovers when space is freed.
 func TestDiskFull(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
@@ -227,37 +226,19 @@ func TestDiskFull(t *testing.T) {
 	l := load(t, f)
 	filler := filepath.Join(n.Dir, "filler")
 	fill(t, filler, smallDiskBytes-leftBytes)
-	n.Avoid()
-	rejected := ""
-	if err := fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
-		a, err := n.Client.Do(ctx, http.MethodPost, "/metrics", `{"metric_name":"full","value":1}`)
-		if err == nil && a.Status == http.StatusInsufficientStorage {
-			rejected = a.Body
-			return nil
-		}
-		return fmt.Errorf("write through the full node: %d %s %w", a.Status, a.Body, err)
-	}); err != nil {
-		t.Error(err)
+	awaitProblem(t, n, "disk_full")
+	if a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", `{"metric_name":"full","value":1}`); err != nil ||
+		a.Status != http.StatusCreated {
+		t.Errorf("write through the full node: %d %s %v, want 201", a.Status, a.Body, err)
 	}
-	t.Logf("the full node: %s", strings.TrimSpace(rejected))
 	if a, err := n.Client.Do(t.Context(), http.MethodGet, "/aggregate?metric="+fleet.LoadMetric, ""); err != nil ||
 		a.Status != http.StatusOK {
 		t.Errorf("read through the full node: %d %s %v, want 200", a.Status, a.Body, err)
 	}
 	if _, err := l.AwaitEach(t.Context(), recoveryMax); err != nil {
-		t.Errorf("through the other nodes: %v", err)
+		t.Error(err)
 	}
 	must(t, os.Remove(filler))
-	began := time.Now()
-	must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
-		a, err := n.Client.Do(ctx, http.MethodPost, "/metrics", `{"metric_name":"full","value":1}`)
-		if err == nil && a.Status != http.StatusCreated {
-			err = fmt.Errorf("write through the node that was full: %d %s", a.Status, a.Body)
-		}
-		return err
-	}))
-	t.Logf("it takes writes %v after space was freed", time.Since(began).Round(time.Millisecond))
-	n.Release()
 	settle(t, f, l)
 }
 

@@ -63,6 +63,7 @@ func exhaustDisk(w *world, n *fleet.Node) fault {
 	f := killWithin(w, n, 3*time.Second)
 	w.setFreeSpace(n, pick[uint64](w, 0, 16<<10, 256<<10))
 	_ = w.attempt(n, call(http.MethodPost, "/cluster/flush", "")) // Whether it fails depends on the files.
+	f.full = true                                                 // It may have reported that.
 	ensureKilled := f.end
 	f.end = func() {
 		ensureKilled()

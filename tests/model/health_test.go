@@ -41,7 +41,17 @@ func (w *world) endure(f fault) error {
 	if w.mayRejectWrites() {
 		use = w.awaitLeaders
 	}
-	return inOrder(use, w.checkMonitoring, func() error { return w.awaitReport(f) })
+	return inOrder(use, w.checkMonitoring, func() error { return w.awaitReport(f) }, w.writeThroughFullNode)
+}
+
+// writeThroughFullNode expects a node with a full disk to pass a write on, if the others have space.
+func (w *world) writeThroughFullNode() error {
+	for _, n := range w.writableNodes() {
+		if w.faultOf(n.Name).full && !runsRelease(n) {
+			return w.writeUntimed(n.Client)
+		}
+	}
+	return nil
 }
 
 // awaitLeaders expects a linearizable read of all shards, which needs leaders that have committed an entry.

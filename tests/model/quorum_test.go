@@ -41,9 +41,13 @@ func (w *world) timelyNodes() []*fleet.Node {
 	return w.quorumWithout(func(name string) bool { return w.isDown(name) || w.faultOf(name).late })
 }
 
-// writableNodes returns the nodes that must acknowledge writes.
+// writableNodes returns the nodes that must acknowledge writes. Three replicas can spare one full disk.
 func (w *world) writableNodes() []*fleet.Node {
-	return slices.DeleteFunc(w.timelyNodes(), func(n *fleet.Node) bool { return w.faultOf(n.Name).full })
+	full := len(w.Nodes) - len(w.nodesWithout(func(name string) bool { return w.faultOf(name).full }))
+	if full > 1 || (full == 1 && len(w.Nodes) < replicas) {
+		return nil
+	}
+	return w.timelyNodes()
 }
 
 func (w *world) mayRejectWrites() bool { return len(w.writableNodes()) == 0 }
@@ -83,7 +87,8 @@ func TestFaultsThatLeaveAQuorumAreNotExcused(t *testing.T) {
 	down := fault{part: "a", down: true}
 	f("abc", "abc")
 	f("bc", "bc", down, fault{part: "b"})
-	f("bc", "c", down, fault{part: "b", full: true})
+	f("bc", "bc", down, fault{part: "b", full: true})
+	f("abc", "", fault{part: "a", full: true}, fault{part: "b", full: true})
 	f("bc", "", down, fault{part: "b", late: true})
 	f("bc", "bc", down, fault{part: "b", cutFrom: "a"})
 	f("", "", down, fault{part: "b", cutFrom: "c"})

@@ -36,8 +36,8 @@ type Log interface {
 type Storage interface {
 	outbound.ShardKeeper
 	outbound.Snapshots
-	// Admit is that of outbound.ShardWriter.
-	Admit(ctx context.Context, bytes int) error
+	// AwaitMemory is that of outbound.ShardWriter.
+	AwaitMemory(ctx context.Context, bytes int) error
 }
 
 // StateMachine applies the entries of the shards.

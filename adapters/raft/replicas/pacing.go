@@ -13,5 +13,5 @@ const memoryWaitMax = 2 * time.Second
 func (m *Manager) awaitMemory(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, memoryWaitMax)
 	defer cancel()
-	_ = m.c.Storage.Admit(ctx, 0) // Committed entries must be applied, with or without room.
+	_ = m.c.Storage.AwaitMemory(ctx, 0) // Committed entries must be applied, with or without room.
 }

@@ -13,7 +13,7 @@ type fullStorage struct {
 	flush time.Duration
 }
 
-func (s *fullStorage) Admit(ctx context.Context, _ int) error {
+func (s *fullStorage) AwaitMemory(ctx context.Context, _ int) error {
 	select {
 	case <-time.After(s.flush):
 		return nil

@@ -153,8 +153,7 @@ func (s *Store) signalShort() {
 	}
 }
 
-// Admit implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed its
-// limit by the writes in flight. With empty memtables any size is admitted.
+// Admit implements outbound.ShardWriter.
 func (s *Store) Admit(ctx context.Context, bytes int) error {
 	return s.admit(ctx, bytes, s.options.DiskFreeBytesMin)
 }
@@ -179,6 +178,12 @@ func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error 
 		return fault.Newf(fault.DiskFull, "disk_full",
 			"the disk has %d bytes left, fewer than the %d that are kept free; free some space", free, freeBytesMin)
 	}
+	return s.AwaitMemory(ctx, bytes)
+}
+
+// AwaitMemory implements outbound.ShardWriter. Admitted bytes are counted once they are appended, so memory may exceed
+// its limit by the writes in flight. With empty memtables any size is admitted.
+func (s *Store) AwaitMemory(ctx context.Context, bytes int) error {
 	for {
 		s.mu.RLock()
 		freed := s.mu.freed

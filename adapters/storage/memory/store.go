@@ -421,6 +421,9 @@ func (s *Store) Admit(ctx context.Context, bytes int) error {
 	return nil
 }
 
+// AwaitMemory implements outbound.ShardWriter. There is no disk, so it is Admit.
+func (s *Store) AwaitMemory(ctx context.Context, bytes int) error { return s.Admit(ctx, bytes) }
+
 // AdmitToReserve implements outbound.ShardWriter. There is no disk, so it is Admit.
 func (s *Store) AdmitToReserve(ctx context.Context, bytes int) error { return s.Admit(ctx, bytes) }
 

@@ -39,6 +39,8 @@ type Nodes interface {
 	Cuts(id cluster.NodeID) int
 	// DiskState returns the state of a node's disk. It must not block.
 	DiskState(id cluster.NodeID) ownership.DiskState
+	// IsDiskFull reports whether a node's disk is full. It must not block.
+	IsDiskFull(id cluster.NodeID) bool
 	// IsCorrupt reports whether a node's replica of a shard is known to be corrupt. It must not block.
 	IsCorrupt(node cluster.NodeID, id shard.ID) bool
 }
@@ -47,6 +49,7 @@ type Nodes interface {
 // placement. Then it transfers leadership to the preferred replica. The decisions are cluster.NextStep,
 // LeaderPlan and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
 // better connected, so that every node can write again. A corrupt leader hands over too: it cannot send snapshots.
+// So does one with a full disk, before its log stalls.
 type Leadership struct {
 	view     *meta.View
 	control  outbound.GroupController
@@ -219,12 +222,22 @@ func (l *Leadership) transferStep(state *cluster.State, group cluster.RaftGroup,
 	return cluster.Step{Kind: cluster.StepTransfer, Replica: preferred.ID}
 }
 
-// handicap ranks a node as the leader of a Raft group; 0 is best. Cut links, which stop writes, outweigh corruption.
-// Leadership is handed over only to a lower handicap, so it never goes back and forth.
+// The handicaps of a leader. Each outweighs those before it; cut links stop writes.
+const (
+	fullDiskHandicap = 1 << iota
+	corruptHandicap
+	cutLinkHandicap
+)
+
+// handicap ranks a node as the leader of a Raft group; 0 is best. Leadership is handed over only to a lower handicap,
+// so it never goes back and forth.
 func (l *Leadership) handicap(group cluster.RaftGroup, node cluster.NodeID) int {
-	handicap := 2 * l.nodes.Cuts(node)
+	handicap := cutLinkHandicap * l.nodes.Cuts(node)
 	if !group.Meta && l.nodes.IsCorrupt(node, group.Shard) {
-		handicap++
+		handicap += corruptHandicap
+	}
+	if l.nodes.IsDiskFull(node) {
+		handicap += fullDiskHandicap
 	}
 	return handicap
 }
@@ -242,7 +255,9 @@ func (l *Leadership) handoverStep(
 	}
 	eligible := l.eligible(group, p, c)
 	better := slices.DeleteFunc(slices.Clone(p.Replicas), func(r cluster.Replica) bool {
-		return !eligible(r.Node) || l.handicap(group, r.Node) >= own
+		// A full disk that still has its reserve is better than a slow one.
+		isSlower := own == fullDiskHandicap && l.nodes.DiskState(r.Node) != ownership.DiskHealthy
+		return !eligible(r.Node) || l.handicap(group, r.Node) >= own || isSlower
 	})
 	if len(better) == 0 {
 		return cluster.Step{}, false

@@ -125,7 +125,22 @@ func TestUnfitLeaderHandsOver(t *testing.T) {
 	f("c", corrupt{states.Cuts{}, []string{"a", "b"}}, 50)
 	f("a", corrupt{states.Cuts{}, []string{"a", "b", "c"}}, 50)
 	f("c", corrupt{cut, []string{"c"}}, 50)
+	f("a", full{states.Cuts{}, []string{"a", "b"}}, 1, "c")
+	f("c", full{states.Cuts{}, []string{"a", "b"}}, 50)
+	f("a", full{states.Cuts{}, []string{"a", "b", "c"}}, 50)
+	f("a", full{slowDisk{node: "b"}, []string{"a"}}, 1, "c")
+	f("a", full{slowDisk{node: "b"}, []string{"a", "c"}}, 50)
+	f("c", full{cut, []string{"c"}}, 50)
 }
+
+// full is a cluster in which some nodes have full disks.
+type full struct {
+	member.Nodes
+
+	names []string
+}
+
+func (f full) IsDiskFull(node cluster.NodeID) bool { return slices.Contains(f.names, node.String()) }
 
 // corrupt is a cluster in which some nodes have corrupt replicas.
 type corrupt struct {
@@ -149,5 +164,7 @@ func (s slowDisk) DiskState(id cluster.NodeID) ownership.DiskState {
 	}
 	return ownership.DiskHealthy
 }
+
+func (slowDisk) IsDiskFull(cluster.NodeID) bool { return false }
 
 func (slowDisk) IsCorrupt(cluster.NodeID, shard.ID) bool { return false }

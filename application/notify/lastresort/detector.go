@@ -103,8 +103,8 @@ func (d *detector) observeFlaps(peerStores bool) (ids []shard.ID) {
 
 // check returns the cause of the outage, or "" if there is none. Call it once a tick.
 func (d *detector) check() string {
-	live := d.c.Owners.View().Live
-	full := slices.ContainsFunc(live, func(r ownership.Report) bool { return r.Node == d.c.Self && r.DiskFull })
+	view := d.c.Owners.View()
+	live, shortage := view.Live, view.Shortage
 	peerStores := slices.ContainsFunc(live, func(r ownership.Report) bool { return r.Node != d.c.Self && r.Storing })
 	stalls := slices.DeleteFunc(d.c.Evaluator.Stalled(), func(s rule.Stall) bool { return s.For < outageAfter })
 
@@ -112,7 +112,7 @@ func (d *detector) check() string {
 	defer d.mu.Unlock()
 	d.mu.uptime += tick
 	now := d.mu.uptime
-	if !full {
+	if !shortage.Exists() {
 		d.mu.hadSpace = now
 	}
 	if len(stalls) == 0 {
@@ -127,7 +127,7 @@ func (d *detector) check() string {
 	case len(flapping) > 0:
 		return "cannot store samples or alerts most of the time: " + unwritable(flapping)
 	case !peerStores && now-d.mu.hadSpace > outageAfter:
-		return "cannot store samples: its disk is full"
+		return "cannot store samples: " + shortage.String()
 	case now-d.mu.evaluated > stallConfirmed: // a group that a peer has taken over is not stalled here
 		return fmt.Sprintf("cannot evaluate %d of its rule groups, such as %s: %s",
 			len(stalls), stalls[0].Group, stalls[0].Reason)

@@ -89,10 +89,12 @@ func (w *world) Stalled() []rule.Stall {
 }
 
 func (w *world) View() *ownership.View {
-	return ownership.NewView(ownership.Reports{Live: []ownership.Report{
+	reports := ownership.Reports{Live: []ownership.Report{
 		{Node: states.ID(w.t, "a"), Status: ownership.Status{DiskFull: w.diskFull.Load()}},
 		{Node: states.ID(w.t, "b"), Status: ownership.Status{Storing: w.peerStores.Load()}},
-	}})
+	}}
+	reports.Shortage = states.New(w.t, "a", "b").Shortage(reports.FullNodes())
+	return ownership.NewView(reports)
 }
 
 func (*world) Labels(own map[string]string) (map[string]string, bool) { return own, true }
@@ -188,7 +190,7 @@ func TestOutageIsPagedOnceAndResolved(t *testing.T) {
 		}
 		f(&w.noQuorum, 59*time.Second, "writes to shard 2 fail")
 		f(&w.diskHangs, 59*time.Second, "writes to shards 0, 1, 2, 3 fail")
-		f(&w.diskFull, 59*time.Second, "its disk is full")
+		f(&w.diskFull, 59*time.Second, "the disk is full on a")
 		f(&w.stalled, 10*time.Second, "it hangs")
 	})
 }

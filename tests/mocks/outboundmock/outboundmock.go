@@ -6751,6 +6751,44 @@ func (c *MockShardWriterAppendCall) DoAndReturn(f func(context.Context, shard.ID
 	return c
 }
 
+// AwaitMemory mocks base method.
+func (m *MockShardWriter) AwaitMemory(ctx context.Context, bytes int) error {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "AwaitMemory", ctx, bytes)
+	ret0, _ := ret[0].(error)
+	return ret0
+}
+
+// AwaitMemory indicates an expected call of AwaitMemory.
+func (mr *MockShardWriterMockRecorder) AwaitMemory(ctx, bytes any) *MockShardWriterAwaitMemoryCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "AwaitMemory", reflect.TypeOf((*MockShardWriter)(nil).AwaitMemory), ctx, bytes)
+	return &MockShardWriterAwaitMemoryCall{Call: call}
+}
+
+// MockShardWriterAwaitMemoryCall wrap *gomock.Call
+type MockShardWriterAwaitMemoryCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockShardWriterAwaitMemoryCall) Return(arg0 error) *MockShardWriterAwaitMemoryCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockShardWriterAwaitMemoryCall) Do(f func(context.Context, int) error) *MockShardWriterAwaitMemoryCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockShardWriterAwaitMemoryCall) DoAndReturn(f func(context.Context, int) error) *MockShardWriterAwaitMemoryCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Bound mocks base method.
 func (m *MockShardWriter) Bound(ctx context.Context, id shard.ID, b archive.Boundary) error {
 	m.ctrl.T.Helper()

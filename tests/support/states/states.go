@@ -65,5 +65,8 @@ func (c Cuts) Cuts(id cluster.NodeID) int { return c[id.String()] }
 // DiskState implements member.Nodes.
 func (Cuts) DiskState(cluster.NodeID) ownership.DiskState { return ownership.DiskHealthy }
 
+// IsDiskFull implements member.Nodes.
+func (Cuts) IsDiskFull(cluster.NodeID) bool { return false }
+
 // IsCorrupt implements member.Nodes.
 func (Cuts) IsCorrupt(cluster.NodeID, shard.ID) bool { return false }
