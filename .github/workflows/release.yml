@@ -8,13 +8,15 @@ permissions:
 jobs:
   release:
     timeout-minutes: 180
-    runs-on: ubuntu-22.04 # with a newer glibc, the packages would not install on Debian 12
+    runs-on: ubuntu-24.04
+    container: buildpack-deps:bookworm # with a newer glibc, the packages would not install on Debian 12
     steps:
       - uses: actions/checkout@v5.0.0
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: actions/setup-go@v6.0.0 # also keeps Go's caches
         with: {go-version: '1.26', check-latest: true}
-      - run: sudo apt-get update && sudo apt-get install -y g++-aarch64-linux-gnu
-      - run: make release
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install -y g++-aarch64-linux-gnu
+      - run: make release SKIP=image # the container has no engine, and the run would not keep an image
       - uses: actions/upload-artifact@v4.6.2
         with: {name: release, path: bin/release, if-no-files-found: error}
