@@ -58,13 +58,14 @@ spec:
     metadata: {labels: {app: raftmetrics}}
     spec:
       serviceAccountName: raftmetrics
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 70 # for preStop, and a shutdown of up to 55 seconds
       securityContext: {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
-      affinity: # on different machines, where there are enough
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: raftmetrics}}}
+      topologySpreadConstraints: # A drained machine still counts, so its pod waits for it instead of joining another.
+        - topologyKey: kubernetes.io/hostname
+          labelSelector: {matchLabels: {app: raftmetrics}}
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          # minDomains: 3 # It also waits if that machine is deleted. Needs three machines, and Kubernetes 1.28.
       containers:
         - name: raftmetrics
           image: raftmetrics # `make image` builds it; put your registry's name here
@@ -77,6 +78,7 @@ spec:
             - {name: PROMETHEUS_CONFIG, value: /etc/raftmetrics/prometheus.yml}
             - {name: RETENTION_SIZE, value: 10GiB} # half of the volume; only a new cluster takes it from here
           ports: [{name: http, containerPort: 8080}]
+          lifecycle: {preStop: {exec: {command: [sleep, "5"]}}} # until services and ingresses have dropped the pod
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 60}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}

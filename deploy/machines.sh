@@ -27,6 +27,27 @@ set_options() {
 	done
 }
 
+# update_control_hosts HOST... lists the control nodes among these machines in the CONTROL_HOSTS of each of them. It
+# removes the lists of hosts from workers, which do not start with one.
+update_control_hosts() {
+	local host options address list= controls=()
+	for host in "$@"; do
+		options=$(ssh "root@$host" 'grep -e ^NODE_ROLE= -e ^PORT= /etc/raftmetrics/raftmetrics.conf; true') || return
+		if [[ $options == *worker* ]]; then
+			set_options "$host" CONTROL_HOSTS= WORKER_HOSTS= || return
+		elif [[ $options == *control* ]]; then
+			address=$host:8080
+			if [[ $options =~ PORT=[\"\']?([0-9]+) ]]; then address=$host:${BASH_REMATCH[1]}; fi
+			if [[ $host == *:* ]]; then address=[$host]:${address##*:}; fi
+			controls+=("$host")
+			list+=${list:+,}$address
+		fi
+	done
+	for host in "${controls[@]}"; do
+		set_options "$host" "CONTROL_HOSTS=$list" || return
+	done
+}
+
 # sign_certificate ARGUMENT... creates a key and a certificate for a year, with further arguments of openssl req.
 sign_certificate() {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -CA ca.pem -CAkey ca.key -days 365 \
@@ -80,11 +101,36 @@ await_healthy() {
 	done
 }
 
-# restart_nodes HOST... restarts one node at a time, and only while the cluster is healthy.
+# await_node HOST CONDITION waits until a node is safe-to-stop or caught-up, for at most $wait_timeout. If the installed
+# program is too old for that, the one in raftmetrics.deb does it. A service that is not running is safe to stop.
+await_node() {
+	local wait="node wait --until $2 --timeout ${wait_timeout:-5m}" guard=
+	if [ "$2" = safe-to-stop ]; then guard='systemctl is-active --quiet raftmetrics || exit 0;'; fi
+	if ssh "root@$1" 'raftmetrics node wait --help 2>&1 | grep -q -e --until'; then
+		ssh "root@$1" "$guard raftmetrics $wait"
+	else
+		ssh "root@$1" "$guard"' new=$(mktemp -d -p .) && trap "rm -r $new" EXIT && dpkg-deb -x - $new &&
+			$new/usr/bin/raftmetrics' "$wait" <raftmetrics.deb
+	fi
+}
+
+# restart_nodes HOST... restarts one node at a time, when the others keep every quorum. It stops at the first failure.
 restart_nodes() {
 	local host
-	await_healthy "$1" || return
 	for host in "$@"; do
-		ssh "root@$host" 'systemctl restart raftmetrics' && await_healthy "$host" || return
+		await_node "$host" safe-to-stop &&
+			ssh "root@$host" 'systemctl restart raftmetrics' &&
+			await_node "$host" caught-up || return
+	done
+}
+
+# replace_package FILE HOST... is like restart_nodes, but installs a newer or older package, which restarts the node.
+replace_package() {
+	local host
+	for host in "${@:2}"; do
+		ssh "root@$host" 'cat > raftmetrics.deb' <"$1" &&
+			await_node "$host" safe-to-stop &&
+			ssh "root@$host" 'apt-get install -y --allow-downgrades -o Dpkg::Options::=--force-confold ./raftmetrics.deb' &&
+			await_node "$host" caught-up || return
 	done
 }

@@ -20,8 +20,10 @@ import (
 // balancerBlocks returns the manual's configuration for HAProxy, and its lines for TLS.
 func balancerBlocks(t *testing.T) (config, secure string) {
 	t.Helper()
-	blocks := codeBlock.FindAllStringSubmatch(section(t, "operations/deploy", "Load balancer"), -1)
-	return blocks[0][3], blocks[1][3]
+	first := func(heading string) string {
+		return codeBlock.FindStringSubmatch(section(t, "operations/deploy", heading))[3]
+	}
+	return first("Load balancer"), first("Load balancer with TLS")
 }
 
 func TestManualShowsShippedBalancer(t *testing.T) {
@@ -36,6 +38,7 @@ type traffic struct {
 	balancer     string
 	values       atomic.Int64 // each write has its own
 	acknowledged sync.Map
+	rejected     sync.Map // by 507
 }
 
 func (c *traffic) request(ctx context.Context, isWrite bool) error {
@@ -49,31 +52,40 @@ func (c *traffic) request(ctx context.Context, isWrite bool) error {
 	if err == nil && r.Status >= http.StatusMultipleChoices {
 		err = &node.StatusError{Response: r, Request: path}
 	}
+	if isWrite && r.Status == http.StatusInsufficientStorage {
+		c.rejected.Store(strconv.FormatInt(value, 10), true)
+	}
 	if err == nil && isWrite {
 		c.acknowledged.Store(strconv.FormatInt(value, 10), true)
 	}
 	return err
 }
 
+// always is the grace of an event during which any request may fail.
+const always = time.Hour
+
 // during sends 20 requests a second while an event happens, and for 10 s after it. Only those within grace may fail.
 func (c *traffic) during(name string, grace time.Duration, event func()) {
 	var (
-		requests     sync.WaitGroup
-		sent, failed atomic.Int64
+		requests                   sync.WaitGroup
+		sent, failed, failedWrites atomic.Int64
 	)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer func() {
 		cancel()
 		requests.Wait()
-		c.t.Logf("%s: %d of %d requests failed", name, failed.Load(), sent.Load())
+		c.t.Logf("%s: %d of %d requests failed, %d of them writes", name, failed.Load(), sent.Load(), failedWrites.Load())
 	}()
 	began := time.Now()
 	requests.Go(func() {
 		for fleet.Pause(ctx, 50*time.Millisecond) == nil {
 			requests.Go(func() {
-				at := time.Since(began)
-				if err := c.request(context.WithoutCancel(ctx), sent.Add(1)%2 == 0); err != nil {
+				at, isWrite := time.Since(began), sent.Add(1)%2 == 0
+				if err := c.request(context.WithoutCancel(ctx), isWrite); err != nil {
 					failed.Add(1)
+					if isWrite {
+						failedWrites.Add(1)
+					}
 					if at >= grace {
 						c.t.Errorf("%s: the request at %v failed: %v", name, at, err)
 					}
@@ -85,37 +97,52 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 	c.check(fleet.Pause(ctx, 10*time.Second))
 }
 
+// balance puts the manual's HAProxy in front of the nodes. It also lists the machines that may be added later.
+func (p *production) balance(later ...int) *traffic {
+	t := p.t
+	haproxy := tool.Find(t, "/usr/sbin/haproxy", "haproxy")
+	p.client.Transport.(*http.Transport).DisableKeepAlives = false //nolint:errcheck // newProduction has set it
+	t.Cleanup(p.client.CloseIdleConnections)
+	config, secure := balancerBlocks(t)
+	for _, number := range later {
+		config += fmt.Sprintf("    server db-%d 10.0.0.%[1]d:8080\n", number)
+	}
+	secure = strings.NewReplacer(":443", "10.0.0.9:8080", "/etc/haproxy", p.folder).Replace(secure)
+	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
+	p.followText(substitute(t, section(t, "operations/deploy", "Load balancer with TLS"),
+		"DNS:metrics.example.org", "IP:10.0.0.9"))
+	balancer, err := node.Spawn(t.Context(), haproxy, nil, "-db", "-n", "400", "-f", p.folder+"/haproxy.cfg")
+	p.check(err)
+	t.Cleanup(func() {
+		balancer.Kill()
+		if t.Failed() {
+			t.Log(balancer.Log())
+		}
+	})
+	c := &traffic{production: p, balancer: p.url(9)}
+	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
+	return c
+}
+
 // TestBalancer restarts, kills and freezes nodes behind HAProxy.
 func TestBalancer(t *testing.T) {
 	if !*allRunbooks {
 		t.Skip("it is slow; make test-runbooks runs it")
 	}
-	haproxy := tool.Find(t, "/usr/sbin/haproxy", "haproxy")
 	p := newProduction(t, "", 3)
-	p.client.Transport.(*http.Transport).DisableKeepAlives = false //nolint:errcheck // newProduction has set it
-	defer p.client.CloseIdleConnections()
-	config, secure := balancerBlocks(t)
-	secure = strings.NewReplacer(":443", "10.0.0.4:8080", "/etc/haproxy", p.folder).Replace(secure)
-	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
-	p.run("sign_certificate -subj /CN=site -addext subjectAltName=IP:10.0.0.4 -keyout site.pem -out site.pem")
-	balancer, err := node.Spawn(t.Context(), haproxy, nil, "-db", "-n", "400", "-f", p.folder+"/haproxy.cfg")
-	p.check(err)
-	defer func() {
-		balancer.Kill()
-		if t.Failed() {
-			t.Log(balancer.Log())
-		}
-	}()
-	c := &traffic{production: p, balancer: p.url(4)}
-	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
-
+	c := p.balance()
 	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
 	c.during("kill", 5*time.Second, p.service(2).Kill)
 	c.during("return", 0, func() { p.run("start_nodes 10.0.0.2 && await_healthy 10.0.0.2") })
 	c.during("freeze", 5*time.Second, func() { p.check(p.service(3).Signal(syscall.SIGSTOP)) })
 	p.check(p.service(3).Signal(syscall.SIGCONT))
 	p.checkService()
+	c.checkWrites()
+}
 
+// checkWrites checks that each acknowledged write is stored once, and no rejected one.
+func (c *traffic) checkWrites() {
+	p, t := c.production, c.t
 	p.run("raftmetrics sql 'SELECT value::BIGINT FROM \"load\"' -o csv > values")
 	stored := map[any]bool{}
 	for _, value := range strings.Split(p.read("values"), "\n")[1:] {
@@ -124,10 +151,17 @@ func TestBalancer(t *testing.T) {
 		}
 		stored[value] = true
 	}
+	for value := range c.rejected.Range {
+		if stored[value] {
+			t.Errorf("write %s was rejected, but is stored", value)
+		}
+	}
+	acknowledged := 0
 	for value := range c.acknowledged.Range {
+		acknowledged++
 		if !stored[value] {
 			t.Errorf("write %s is lost", value)
 		}
 	}
-	t.Logf("%d writes are stored", len(stored))
+	t.Logf("%d writes were acknowledged, and %d are stored", acknowledged, len(stored))
 }

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -75,12 +78,10 @@ func (s statefulSet) environment(pod string) []string {
 	return list
 }
 
-// TestKubernetesLayout starts the pods of deploy/kubernetes.yaml as processes, whose names are addresses of loopback.
-func TestKubernetesLayout(t *testing.T) {
-	nodetest.Long(t)
-	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+// startPods starts the pods of deploy/kubernetes.yaml as processes, whose names are addresses of loopback.
+func startPods(t *testing.T, firstVolume string, secret ...string) []*node.Process {
+	t.Helper()
+	ctx := t.Context()
 	set := readStatefulSet(t)
 	pods, names := make([]string, set.Spec.Replicas), []string{}
 	addresses := make([]string, len(pods))
@@ -94,8 +95,13 @@ func TestKubernetesLayout(t *testing.T) {
 	}
 	nodes := make([]*node.Process, len(pods))
 	for i, pod := range pods {
-		environment := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef", "DATA_DIR=" +
-			t.TempDir(), "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:]}
+		volume := firstVolume
+		if i > 0 {
+			volume = t.TempDir()
+		}
+		environment := append([]string{
+			"DATA_DIR=" + volume, "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:],
+		}, secret...)
 		for _, line := range set.environment(pod) {
 			if !strings.HasPrefix(line, "PROMETHEUS_CONFIG=") { // tests/discovery runs that file
 				environment = append(environment, strings.NewReplacer(names...).Replace(line))
@@ -105,17 +111,15 @@ func TestKubernetesLayout(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer p.Kill()
+		t.Cleanup(p.Kill)
 		nodes[i] = p
 	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
 	for i, p := range nodes {
 		if err := p.AwaitReady(ctx); err != nil {
 			t.Fatalf("%s: %v\n%s", pods[i], err, p.Log())
 		}
-	}
-	do(t, connect(t, nodes[0]), 201, "POST", "/metrics", `{"metric_name":"m","value":7}`)
-	if a := do(t, connect(t, nodes[2]), 200, "GET", "/metrics/m", ""); !strings.Contains(a.Body, `"value":7`) {
-		t.Errorf("another node returns %s", a.Body)
 	}
 	overview := do(t, connect(t, nodes[1]), 200, "GET", "/cluster", "").Body
 	for _, pod := range pods {
@@ -123,4 +127,54 @@ func TestKubernetesLayout(t *testing.T) {
 			t.Errorf("%s is no member: %s", pod, overview)
 		}
 	}
+	return nodes
+}
+
+// TestKubernetesLayout starts the pods, lets each make backups, and restores them as deploy/kubernetes-restore.yaml does.
+func TestKubernetesLayout(t *testing.T) {
+	nodetest.Long(t)
+	t.Parallel()
+	backups, volume := t.TempDir(), t.TempDir()
+	secret := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef"}
+	wantSample := func(p *node.Process) {
+		t.Helper()
+		if a := do(t, connect(t, p), 200, "GET", "/metrics/m", ""); !strings.Contains(a.Body, `"value":7`) {
+			t.Errorf("another node returns %s", a.Body)
+		}
+	}
+	scheduled := append([]string{"BACKUP_DIR=" + backups, "BACKUP_INCREMENTAL=true"}, secret...)
+	nodes := startPods(t, t.TempDir(), append(scheduled, "RAFTMETRICS_TEST_BACKUP_EVERY=10s")...)
+	do(t, connect(t, nodes[0]), 201, "POST", "/metrics", `{"metric_name":"m","value":7}`)
+	written := time.Now()
+	wantSample(nodes[2])
+	if err := fleet.Await(t.Context(), 2*time.Minute, func(context.Context) error {
+		manifests, err := filepath.Glob(backups + "/*/*Z.json")
+		pods := map[string]bool{}
+		for _, name := range manifests {
+			if at, _ := time.Parse("20060102T150405Z.json", filepath.Base(name)); at.After(written) {
+				pods[filepath.Dir(name)] = true
+			}
+		}
+		if len(pods) < len(nodes) {
+			return errors.Join(err, fmt.Errorf("not every pod has a new backup: %q", manifests))
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range nodes {
+		p.Kill()
+	}
+
+	if err := os.Mkdir(filepath.Join(volume, "lost+found"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	args := regexp.MustCompile(`args: \[(.*)\]`).FindStringSubmatch(readPage(t, "deploy/kubernetes-restore.yaml"))[1]
+	args = strings.NewReplacer("$(BACKUP_DIR)", backups, "/data", volume).Replace(args)
+	restore := exec.CommandContext(t.Context(), nodetest.Binary(), strings.Split(args, ", ")...)
+	restore.Env = append(scheduled, "DATA_DIR="+volume)
+	if out, err := restore.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", args, err, out)
+	}
+	wantSample(startPods(t, volume, secret...)[2])
 }

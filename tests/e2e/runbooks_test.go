@@ -59,6 +59,11 @@ var runbooks = map[string]runbook{
 	"Repair a sealed file":      {follow: repairSealedFile, isSingle: true},
 	"Give up damaged days":      {follow: giveUpDays, isSingle: true},
 	"Grow a single node":        {follow: grow, isSingle: true},
+	"Grow to six nodes":         {follow: growToSix},
+	"Workers among controls":    {follow: replaceWorkers, fromRelease: true},
+	"Add a worker":              {follow: addWorker, isSingle: true},
+	"Full disks under load":     {follow: fillDisksUnderLoad},
+	"Report a bug":              {follow: reportBug},
 	"Upgrade":                   {follow: upgrade, fromRelease: true},
 }
 
@@ -256,19 +261,24 @@ func (p *production) wantNoise(days int) {
 	p.await("raftmetrics export noise | wc -l", strconv.Itoa(days*noisePerDay))
 }
 
-func (p *production) resizeDisks(freeBytes int64) {
-	for _, number := range p.members {
+// reserveBytes is the free space below which a disk is full.
+const reserveBytes = 512 << 20
+
+// resizeDisks leaves that much space on the disks of some machines. It retries while their files outgrow the new size.
+func (p *production) resizeDisks(freeBytes int64, numbers ...int) {
+	for _, number := range numbers {
 		data := p.path(number, "var/lib/raftmetrics")
-		var disk syscall.Statfs_t
-		p.check(syscall.Statfs(data, &disk))
-		size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + freeBytes
-		p.check(syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
+		p.eventually(func(context.Context) error {
+			var disk syscall.Statfs_t
+			p.check(syscall.Statfs(data, &disk))
+			size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + freeBytes
+			return syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size))
+		})
 	}
 }
 
-// freeDisk moves the nodes to small disks, which old samples have filled.
-func freeDisk(p *production) {
-	const reserveBytes = 512 << 20
+// mountDisks moves the nodes to disks that can be resized.
+func (p *production) mountDisks() {
 	for _, number := range p.members {
 		data := p.path(number, "var/lib/raftmetrics")
 		p.run("host=" + p.host(number))
@@ -279,17 +289,22 @@ func freeDisk(p *production) {
 		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
 		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && start_nodes $host && await_healthy $host")
 	}
+}
+
+// freeDisk moves the nodes to small disks, which old samples have filled.
+func freeDisk(p *production) {
+	p.mountDisks()
 	p.writeNoise(8)
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.
-		p.resizeDisks(reserveBytes - 2<<20)
+		p.resizeDisks(reserveBytes-2<<20, p.members...)
 		return p.attempt(ctx, example{typed: "raftmetrics status | grep disk_full && ! raftmetrics write probe=1"})
 	})
 	freeing, checking, _ := strings.Cut(section(p.t, "operations/node", "Full disk"), "\n3. ")
 	p.followText(freeing)
 	p.await("for host in $hosts; do raftmetrics write probe=1 --server https://$host:8080; done", "")
-	p.resizeDisks(4 * reserveBytes) // The test has too few samples to free as much as health needs.
+	p.resizeDisks(4*reserveBytes, p.members...) // The test has too few samples to free as much as health needs.
 	p.followText(checking)
 	p.samples -= oldDays * samplesPerDay
 }
@@ -329,12 +344,49 @@ func giveUpDays(p *production) {
 	p.wantNoise(2)
 }
 
-func upgrade(p *production) {
-	p.mu.Lock()
-	p.mu.packaged = nodetest.Binary()
-	p.mu.Unlock()
-	p.follow("operations/upgrade", "Upgrade a cluster")
+// useNewPackage puts the current program into raftmetrics.deb, and keeps the installed one as previous.deb.
+func (p *production) useNewPackage() {
+	p.write(p.t, "previous.deb", p.read("raftmetrics.deb"))
+	p.write(p.t, "raftmetrics.deb", nodetest.Binary())
+}
+
+func (p *production) wantProgram(deb string) {
+	p.t.Helper()
 	for _, number := range p.members {
-		p.run(fmt.Sprintf("test /proc/%d/exe -ef bin/raftmetrics", p.service(number).PID()))
+		p.run(fmt.Sprintf("test /proc/%d/exe -ef $(cat %s)", p.service(number).PID(), deb))
 	}
+}
+
+// upgrade first tries while a node is down. It then upgrades, rolls back and upgrades again, under load.
+func upgrade(p *production) {
+	p.useNewPackage()
+	p.run("ssh root@10.0.0.3 systemctl stop raftmetrics")
+	p.run("if wait_timeout=5s replace_package raftmetrics.deb $hosts 2> errors; then false; fi")
+	p.run("grep 'not safe to stop' errors && start_nodes 10.0.0.3 && await_node 10.0.0.3 caught-up")
+	p.wantProgram("previous.deb")
+	c := p.balance()
+	c.during("upgrade", 0, func() { p.run("replace_package raftmetrics.deb $hosts") })
+	c.during("rollback", 0, func() { p.follow("operations/upgrade", "Rollback") })
+	p.wantProgram("previous.deb")
+	p.follow("operations/upgrade", "Upgrade a cluster")
+	p.wantProgram("raftmetrics.deb")
+	c.checkWrites()
+}
+
+// reportBug collects a report while a node is down.
+func reportBug(p *production) {
+	p.run("raftmetrics query orders; ssh root@10.0.0.2 systemctl stop raftmetrics")
+	p.follow("operations/status", "Report a bug")
+	p.run(`rm -r report && tar -xzf report.tar.gz && cd report
+		grep -q '"shards"' status.json
+		grep -q '"message":"starting"' 10.0.0.2-log
+		for host in 10.0.0.1 10.0.0.3; do
+			grep -q node_id $host-health
+			grep -q ^raftmetrics_ $host-metrics
+			grep -q orders $host-queries
+			for profile in heap goroutine cpu; do gzip -t < $host-$profile; done
+		done
+		cd ..`)
+	p.run("if tar -xzOf report.tar.gz | grep -aF -e " + p.agentToken() + " -f token -f cluster-secret; then false; fi")
+	p.run("start_nodes 10.0.0.2")
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -24,6 +25,7 @@ import (
 
 // workstation types the procedures for packaged nodes. Each machine is a directory and a loopback address. The scripts
 // in testdata/machine stand in for ssh, sudo and the package, and ServeHTTP for systemd; tests/package has real ones.
+// A package is a file with the path of its program.
 type workstation struct {
 	*machine
 	t       *testing.T
@@ -34,14 +36,12 @@ type workstation struct {
 
 	mu struct {
 		sync.Mutex
-		packaged  string                   // the program in raftmetrics.deb
-		installed map[string]string        // programs, by address
-		services  map[string]*node.Process // by address
-		flags     []string                 // of every node
+		services map[string]*node.Process // by address
+		flags    []string                 // of every node
 	}
 }
 
-const machinesMax = 4
+const machinesMax = 8
 
 func newWorkstation(t *testing.T, program string) *workstation {
 	t.Helper()
@@ -49,8 +49,6 @@ func newWorkstation(t *testing.T, program string) *workstation {
 		machine: newMachine(t), t: t, inbox: newInbox(t), same: shows,
 		network: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)),
 	}
-	w.mu.packaged = cmp.Or(program, nodetest.Binary())
-	w.mu.installed = map[string]string{}
 	w.mu.services = map[string]*node.Process{}
 	w.names = strings.NewReplacer("http://10.0.0.100:9000", w.inbox.url, "10.0.0.", w.network, ":8080", ":"+w.port,
 		"/etc/raftmetrics", "etc/raftmetrics", "/var/lib/raftmetrics", "var/lib/raftmetrics",
@@ -67,7 +65,7 @@ func newWorkstation(t *testing.T, program string) *workstation {
 	w.environment = append(w.environment, "PATH="+standIns+":"+w.folder+"/bin:"+os.Getenv("PATH"),
 		"MACHINES="+w.folder+"/machines", "FIRST_MACHINE="+w.host(1), "INIT="+systemd.URL)
 	w.write(t, "machines.sh", w.names.Replace(readPage(t, "deploy/machines.sh")))
-	w.write(t, "raftmetrics.deb", "")
+	w.write(t, "raftmetrics.deb", cmp.Or(program, nodetest.Binary()))
 	w.write(t, "session", "")
 	return w
 }
@@ -119,9 +117,16 @@ func (w *workstation) ServeHTTP(response http.ResponseWriter, r *http.Request) {
 	switch command := strings.TrimSuffix(r.FormValue("command"), " raftmetrics"); command {
 	case "mask --runtime", "unmask --runtime":
 	case "install":
-		w.mu.installed[host] = w.mu.packaged
 		if w.isRunning(host) {
 			err = errors.Join(w.stopService(host), w.startService(host))
+		}
+	case "is-active --quiet":
+		if !w.isRunning(host) {
+			http.Error(response, "", http.StatusNotFound)
+		}
+	case "log":
+		if p := w.mu.services[host]; p != nil {
+			_, err = io.WriteString(response, p.Log())
 		}
 	case "start", "enable --now":
 		err = w.startService(host)
@@ -166,7 +171,8 @@ func (w *workstation) startService(host string) error {
 		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1", "SHARDS=2",
 		"RAFTMETRICS_TEST_BACKUP_EVERY=10s", "RAFTMETRICS_TEST_SEAL_BYTES=262144",
 	}
-	args := append([]string{"--chdir", filepath.Join(w.folder, "machines", host), w.mu.installed[host]}, w.mu.flags...)
+	root := filepath.Join(w.folder, "machines", host)
+	args := append([]string{"--chdir", root, root + "/usr/bin/raftmetrics"}, w.mu.flags...)
 	p, err := node.Spawn(w.t.Context(), "env", environment, args...)
 	if err != nil {
 		return err

@@ -1,0 +1,70 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+)
+
+// fillDisksUnderLoad fills one disk, then two, then all, while clients write through the load balancer.
+func fillDisksUnderLoad(p *production) {
+	p.mountDisks()
+	c := p.balance()
+	c.during("one disk is full", 0, func() {
+		p.resizeDisks(reserveBytes/2, 3)
+		p.await("raftmetrics status -o table | grep -q 'on db-3: .*writes continue'", "")
+		p.await("raftmetrics node ls -o csv | grep ^db-3 | cut -d, -f7", "0") // It leads no shard.
+	})
+	c.during("it has no byte left", 0, func() {
+		p.resizeDisks(0, 3)
+		p.check(fleet.Pause(p.t.Context(), 30*time.Second))
+	})
+	c.during("it is freed", 0, func() { p.freeDisks(3) })
+
+	for _, full := range [][]int{{2, 3}, {1, 2, 3}} {
+		c.during(fmt.Sprint("the disks of ", full, " are full"), always, func() {
+			p.writeLines(1, "unwanted value=1")
+			p.resizeDisks(reserveBytes/2, full...)
+			p.awaitRejections(full)
+			p.expect(http.StatusOK, c.balancer+"/aggregate?metric=orders", p.read("token"), "")
+			p.run("raftmetrics rm unwanted --yes")
+			p.freeDisks(full...)
+		})
+		c.during("they are freed", 0, func() {})
+	}
+	p.await("raftmetrics verify", "")
+	c.checkWrites()
+}
+
+// awaitRejections waits until each node rejects writes and names the full machines, in its response and in its health.
+func (p *production) awaitRejections(full []int) {
+	var names []string
+	for _, number := range full {
+		names = append(names, fmt.Sprint("db-", number))
+	}
+	want := "the disk is full on " + strings.Join(names, ", ")
+	for _, number := range p.members {
+		p.eventually(func(ctx context.Context) error {
+			r, err := p.send(ctx, p.url(number)+"/write", p.agentToken(), "probe value=1")
+			if err != nil || r.Status != http.StatusInsufficientStorage || !strings.Contains(r.Body, want) {
+				return fmt.Errorf("a write through machine %d: %+v, %w; want %q", number, r, err, want)
+			}
+			if r, err = p.send(ctx, p.url(number)+"/health", p.read("token"), ""); !strings.Contains(r.Body, want) {
+				return fmt.Errorf("the health of machine %d: %+v, %w; want %q", number, r, err, want)
+			}
+			return nil
+		})
+	}
+}
+
+// freeDisks enlarges the disks of some machines, and waits until the cluster is healthy.
+func (p *production) freeDisks(numbers ...int) {
+	began := time.Now()
+	p.resizeDisks(8*reserveBytes, numbers...)
+	p.await("raftmetrics status", "")
+	p.t.Logf("healthy %v after the disks of %v were freed", time.Since(began).Round(100*time.Millisecond), numbers)
+}
