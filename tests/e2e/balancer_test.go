@@ -3,6 +3,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -107,6 +109,7 @@ func (p *production) balance(later ...int) *traffic {
 	for _, number := range later {
 		config += fmt.Sprintf("    server db-%d 10.0.0.%[1]d:8080\n", number)
 	}
+	config += "global\n    stats socket ipv4@10.0.0.10:8080 level admin\n"
 	secure = strings.NewReplacer(":443", "10.0.0.9:8080", "/etc/haproxy", p.folder).Replace(secure)
 	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
 	p.followText(substitute(t, section(t, "operations/deploy", "Load balancer with TLS"),
@@ -122,6 +125,19 @@ func (p *production) balance(later ...int) *traffic {
 	c := &traffic{production: p, balancer: p.url(9)}
 	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
 	return c
+}
+
+// takeOut has the load balancer send nothing more to a machine.
+func (c *traffic) takeOut(number int) {
+	conn, err := net.DialTimeout("tcp", net.JoinHostPort(c.host(10), c.port), listeningMax)
+	c.check(err)
+	defer func() { _ = conn.Close() }()
+	c.check(conn.SetDeadline(time.Now().Add(listeningMax)))
+	_, err = fmt.Fprintf(conn, "disable server raftmetrics/db-%d\n", number)
+	c.check(err)
+	if reply, err := io.ReadAll(conn); err != nil || strings.TrimSpace(string(reply)) != "" {
+		c.t.Fatalf("HAProxy responds %q, %v", reply, err)
+	}
 }
 
 // TestBalancer restarts, kills and freezes nodes behind HAProxy.

@@ -69,6 +69,7 @@ func growToSix(p *production) {
 	c.during("renewal", 0, func() {
 		for number := 7; number <= 8; number++ {
 			p.add("Add a node", number)
+			c.takeOut(p.members[0])
 			p.removeFirst()
 		}
 		p.awaitReplicas(1, 1, 1, 1, 1, 1)
