@@ -61,7 +61,10 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	if o.approximate {
 		t.Buf = append(t.Buf, `,"approximate":{"relative_error":0}`...)
 	}
-	t.Buf = append(t.Buf, ',')
+	if a.HeldShare != nil {
+		t.Buf = response.AppendNumber(append(t.Buf, `,"held_share":`...), *a.HeldShare)
+	}
+	t.Buf = append(appendWarnings(t.Buf, a.Warnings), ',')
 	groups := a.Read()
 	if len(a.Query.GroupBy()) == 0 {
 		if groups.NextGroup() {
@@ -84,6 +87,21 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	t.Buf = append(t.Buf, "]}"...)
 }
 
+// appendWarnings appends the field with the warnings, if there are any.
+func appendWarnings(b []byte, warnings []string) []byte {
+	if len(warnings) == 0 {
+		return b
+	}
+	b = append(b, `,"warnings":[`...)
+	for i, warning := range warnings {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = response.AppendText(b, warning)
+	}
+	return append(b, ']')
+}
+
 // writeGroup appends the field with the values of r's current group. heads is nil for a query without windows.
 func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads, zone *aggregate.Zone) {
 	if heads == nil {
@@ -103,6 +121,9 @@ func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHea
 		if zone != nil {
 			t.Buf = append(t.Buf, `,"local_start":"`...)
 			t.Buf = append(zone.Time(r.Start).AppendFormat(t.Buf, time.RFC3339Nano), '"')
+		}
+		if r.IsCut() {
+			t.Buf = append(t.Buf, `,"partial":true`...)
 		}
 		t.Buf = append(t.Buf, '}')
 	}

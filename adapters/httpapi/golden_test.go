@@ -114,10 +114,7 @@ func TestGoldenLatest(t *testing.T) {
 // aggregateOver returns a fake Aggregate over the given samples, which must be in order within each series.
 func aggregateOver(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
 	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-		search := aggregate.NewSearch(aggregate.Request{
-			Query: req.Query, Aggregations: req.Aggregations, Fill: req.Fill,
-			Ranking: req.Ranking, Limit: req.Limit,
-		})
+		search := aggregate.NewSearch(req.Request)
 		for {
 			q, more, err := search.Next()
 			if err != nil {
@@ -181,6 +178,8 @@ func TestGoldenAggregate(t *testing.T) {
 	f("metric=cpu_usage&window=1h&fill=null&agg=max,count")
 	f("metric=cpu_usage&window=1h&fill=0&agg=max,count")
 	f("metric=cpu_usage&window=1h&fill=previous&agg=max,count")
+	f("metric=a&hold=1h")
+	f("metric=a&agg=integral&hold=0")
 	f("metric=cpu_usage&window=1d&from=2030-01-01T00:00:00Z")
 	f("metric=cpu_usage&group_by=host&agg=max,count")
 	f("metric=cpu_usage&group_by=host&window=1d&agg=max")
@@ -219,6 +218,8 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 	}
 	f("metric=requests&agg=first,last,stddev,p50,p95,p99.9")
 	f("metric=requests&agg=increase,rate,delta&group_by=host")
+	f("metric=requests&window=5m&agg=time_avg,integral,duration")
+	f("metric=requests&agg=duration&where=value>10&hold=30s")
 	f("metric=requests&agg=increase,rate&window=5m&tag.host=a")
 	f("metric=requests&agg=p95&tag.host=a")
 	f("metric=requests&agg=p95&approx=1&tag.host=a")

@@ -88,8 +88,8 @@ func latestRequest(p params.Params, encodedName string) (req inbound.LatestReque
 
 // aggregateParams are the parameters of GET /aggregate.
 var aggregateParams = []string{
-	"metric" + params.Repeatable, "from", "to", "timezone", "agg", "where", "window", "fill", params.TagPrefix,
-	"group_by", "top", "bottom", "limit", "approx",
+	"metric" + params.Repeatable, "from", "to", "timezone", "agg", "where", "window", "fill", "hold",
+	params.TagPrefix, "group_by", "top", "bottom", "limit", "approx",
 	"level", "freshness", "timeout",
 }
 
@@ -188,15 +188,36 @@ func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.A
 		if req.Fill, err = aggregate.ParseFill(text); err != nil {
 			return req, err
 		}
-		if from, _ := p.Get("from"); aggregate.IsRelativeTime(from) {
-			req.FillUntil = new(metric.Timestamp(p.Now.UnixMicro()))
-		}
+	}
+	from, _ := p.Get("from")
+	req.Now, req.EndsNow = metric.Timestamp(p.Now.UnixMicro()), aggregate.IsRelativeTime(from)
+	if req.HoldLimit, err = parseHold(p, &req.Request); err != nil {
+		return req, err
 	}
 	if err := parseGroupSelection(p, &req); err != nil {
 		return req, err
 	}
 	req.Requirement, err = p.Requirement()
 	return req, err
+}
+
+// parseHold returns the limit in the parameter hold, in microseconds, or 0 if it is missing.
+func parseHold(p params.Params, req *aggregate.Request) (int64, error) {
+	text, given := p.Get("hold")
+	switch {
+	case !given:
+		return 0, nil
+	case !req.IsTimeWeighted():
+		return 0, fault.Field("hold", "is given without a time-weighted aggregation",
+			"also agg= with time_avg, integral or duration")
+	case text == "forever":
+		return aggregate.HoldForever, nil
+	}
+	limit, err := p.Duration("hold")
+	if err != nil || limit.Microseconds() <= 0 {
+		return 0, fault.Field("hold", "is "+strconv.Quote(text), "a duration above zero, such as 15m, or forever")
+	}
+	return limit.Microseconds(), nil
 }
 
 // parseGroupSelection parses the parameters that select the groups of the result.

@@ -15,7 +15,7 @@ func (a *Archive) ArchiveLatest(
 ) (latest metric.Sample, found bool, err error) {
 	r := a.newReader(view)
 	s := r.selection(name, matchers, metric.AllTime)
-	err = r.eachNewest(ctx, s, aggregate.Where{}, func(string) bool { return true }, func(t *target, p point) error {
+	err = r.eachNewest(ctx, s, aggregate.Query{}, func(string) bool { return true }, func(t *target, p point) error {
 		sample, err := metric.NewSample(t.series, metric.Timestamp(p.at), p.value)
 		if err == nil && (!found || sample.NewerThan(latest)) {
 			latest, found, s.within.From = sample, true, p.at
@@ -25,19 +25,22 @@ func (a *Archive) ArchiveLatest(
 	return latest, found && err == nil, err
 }
 
-// eachNewest walks backward, and calls use with the newest finite sample that passes where of each piece whose series
-// is still wanted.
+// eachNewest walks backward, and calls use for each piece whose series is still wanted, with its newest sample that can
+// be a lead of q.
 func (r *reader) eachNewest(
-	ctx context.Context, s *selection, where aggregate.Where, wanted func(key string) bool,
+	ctx context.Context, s *selection, q aggregate.Query, wanted func(key string) bool,
 	use func(*target, point) error,
 ) error {
-	s.newestOnly = where.IsZero()
+	s.newestOnly = q.Where().IsZero() && !q.HasHolds()
 	visit := func(p *part, targets []target) error {
 		var undecided []target
 		for _, t := range targets {
 			switch {
-			case t.total.Count() == 0 || !wanted(t.Key):
-			case len(t.deleted) > 0 || !t.spans.Contains(t.newest.at) || !where.Passes(t.newest.value):
+			case !wanted(t.Key):
+			case q.HasHolds() && t.hasOtherValues(): // One of them may be a stale marker.
+				undecided = append(undecided, t)
+			case t.total.Count() == 0:
+			case len(t.deleted) > 0 || !t.spans.Contains(t.newest.at) || !q.IsLead(t.newest.value):
 				undecided = append(undecided, t)
 			default:
 				if err := use(&t, t.newest); err != nil {
@@ -48,7 +51,7 @@ func (r *reader) eachNewest(
 		newest := map[*piece]point{}
 		if err := r.samples(ctx, p, undecided, func(t *target, times []int64, values []float64) error {
 			for i, v := range slices.Backward(values) {
-				if metric.IsFinite(v) && where.Passes(v) {
+				if q.IsLead(v) {
 					newest[t.piece] = point{times[i], v}
 					break
 				}

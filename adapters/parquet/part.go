@@ -38,6 +38,9 @@ type piece struct {
 // times returns the interval from the first to the last sample.
 func (p *piece) times() metric.Interval { return metric.Interval{From: p.first, To: p.last} }
 
+// hasOtherValues reports whether some samples are not finite.
+func (p *piece) hasOtherValues() bool { return int64(p.total.Count()) < p.samples.to-p.samples.from }
+
 type point struct {
 	at    int64
 	value float64

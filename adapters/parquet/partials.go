@@ -161,7 +161,7 @@ func (f *folder) addNewest(ctx context.Context, s *selection) error {
 	const keyBytes = 48 // in a map
 	added := map[string]bool{}
 	wanted := func(key string) bool { return !added[key] }
-	return f.eachNewest(ctx, s, f.query.Where(), wanted, func(t *target, newest point) error {
+	return f.eachNewest(ctx, s, f.query, wanted, func(t *target, newest point) error {
 		added[t.Key] = true
 		if err := f.memory.Take(int64(len(t.Key)) + keyBytes); err != nil {
 			return err

@@ -282,10 +282,12 @@ func (w *world) request() aggregate.Request {
 		spec.Where = must(aggregate.NewWhere(aggregate.Comparison(1+w.IntN(6)), pick(w, -100, 0, 5, 70.0)))
 	}
 	const plain = "count,sum,min,max"
-	names := pick(w, plain, plain, "p50,p99", "first,last", "stddev", "increase,delta,rate,last")
+	names := pick(w, plain, plain, "p50,p99", "first,last", "stddev", "increase,delta,rate,last",
+		"integral,duration")
 	return aggregate.Request{
 		Query: must(aggregate.NewQuery(spec)), Aggregations: must(aggregate.ParseAggregations(names)),
 		Fill: pick(w, aggregate.FillNone, aggregate.FillPrevious),
+		Now:  metric.Timestamp(w.time()), HoldLimit: pick(w, 0, hourMicros, aggregate.HoldForever),
 	}
 }
 
@@ -327,8 +329,15 @@ func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Tabl
 			return aggregate.Table{}, err
 		}
 	}
-	if leads, needed := j.LeadQuery(); needed {
-		j.AddLeads(must(w.ArchivePartials(ctx, w.view, leads)))
+	for _, step := range []struct {
+		query func() (aggregate.Query, bool)
+		take  func(aggregate.Table) error
+	}{{j.ActiveQuery, j.AddActive}, {j.LaterQuery, j.AddLater}, {j.LeadQuery, j.AddLeads}} {
+		if newest, needed := step.query(); needed {
+			if err := step.take(must(w.ArchivePartials(ctx, w.view, newest))); err != nil {
+				return aggregate.Table{}, err
+			}
+		}
 	}
 	return j.Table()
 }
@@ -342,8 +351,13 @@ func (w *world) compareAggregates(t *testing.T) {
 	want, wantCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
 		return w.shards.Partials(t.Context(), worldShards, q)
 	})
-	// Compensated sums in another order may differ in their last bit.
-	near := func(a, b float64) bool { return math.Abs(a-b) <= 1e-15*math.Abs(b) }
+	// Compensated sums in another order may differ in their last bit. Products with times are rounded, and which
+	// products there are depends on how the samples arrive.
+	relative, absolute := 1e-15, 0.0
+	if r.IsTimeWeighted() || slices.Contains(r.Aggregations, aggregate.Rate) {
+		relative, absolute = 1e-12, 1e-9
+	}
+	near := func(a, b float64) bool { return math.Abs(a-b) <= relative*math.Abs(b)+absolute }
 	if gotCode != wantCode || !maps.EqualFunc(got, want, near) {
 		maps.DeleteFunc(got, func(key string, v float64) bool {
 			other, ok := want[key]

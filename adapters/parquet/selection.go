@@ -174,7 +174,7 @@ func (s *selection) target(p *piece) (target, error) {
 	}
 	within := s.within.Intersect(p.times())
 	t := target{piece: p, candidate: c, spans: c.visible.Intersect(within), deleted: c.events.in(within)}
-	if !slices.Equal(c.visible, c.continued) && int64(p.total.Count()) < p.samples.to-p.samples.from {
+	if !slices.Equal(c.visible, c.continued) && p.hasOtherValues() {
 		t.restSpans = c.continued.Intersect(within)
 		t.byRecord = !slices.Equal(t.spans, t.restSpans)
 	}

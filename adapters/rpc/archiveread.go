@@ -91,6 +91,9 @@ func encodeEdges(edges []aggregate.Edge) (list []*workerpb.Edge) {
 			SeriesKey: e.Series.Key(), FirstTime: int64(e.First.At), FirstValue: e.First.Value,
 			LastTime: int64(e.Last.At), LastValue: e.Last.Value,
 			Increase: e.Increase.High, Compensation: e.Increase.Low,
+			FirstStepMicros: e.Steps.First.Micros, FirstStepGrowth: e.Steps.First.Growth,
+			LastStepMicros: e.Steps.Last.Micros, LastStepGrowth: e.Steps.Last.Growth,
+			Holding: encodeHolding(e.Holding),
 		})
 	}
 	return list
@@ -103,7 +106,7 @@ func decodeEdges(list []*workerpb.Edge, q aggregate.Query) (edges []aggregate.Ed
 	edges = make([]aggregate.Edge, len(list))
 	for i, m := range list {
 		series, err := metric.ParseSeriesKey(m.GetSeriesKey())
-		if err != nil || m.GetFirstTime() > m.GetLastTime() {
+		if err != nil || m.GetFirstTime() > m.GetLastTime() || (m.GetHolding() != nil) != q.HasHolds() {
 			return nil, fmt.Errorf("decode table: edge %d: %w", i, errMessage)
 		}
 		edges[i] = aggregate.Edge{
@@ -111,6 +114,11 @@ func decodeEdges(list []*workerpb.Edge, q aggregate.Query) (edges []aggregate.Ed
 			First:    aggregate.Point{At: metric.Timestamp(m.GetFirstTime()), Value: m.GetFirstValue()},
 			Last:     aggregate.Point{At: metric.Timestamp(m.GetLastTime()), Value: m.GetLastValue()},
 			Increase: aggregate.Compensated{High: m.GetIncrease(), Low: m.GetCompensation()},
+			Steps: aggregate.OuterSteps{
+				First: aggregate.Step{Micros: m.GetFirstStepMicros(), Growth: m.GetFirstStepGrowth()},
+				Last:  aggregate.Step{Micros: m.GetLastStepMicros(), Growth: m.GetLastStepGrowth()},
+			},
+			Holding: decodeHolding(m.GetHolding()),
 		}
 	}
 	return edges, q.ReserveEdges(edges)

@@ -80,6 +80,10 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 		WindowWidth: q.Window().Width(), GroupBy: q.GroupBy(),
 		WhereOp: uint32(q.Where().Op()), WhereValue: q.Where().Value(),
 		Detail: uint32(q.Detail()), Narrowing: encodeNarrowing(q.Narrowing()), ManyGroups: true,
+		Groups: slices.Concat(q.ListedGroups()...),
+	}
+	if h := q.Hold(); q.HasHolds() {
+		m.Hold = &workerpb.Hold{Limit: h.Limit, Now: int64(h.Now), EndsWithSamples: h.EndsWithSamples}
 	}
 	if span, months, shifts, is := q.Window().Calendar(); is {
 		m.WindowWidth, m.Calendar = unequalWidth, &workerpb.Calendar{Span: span, Months: months}
@@ -134,6 +138,13 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 	spec := aggregate.QuerySpec{
 		Metric: name, Matchers: matchers, Window: window, GroupBy: m.GetGroupBy(),
 		Detail: aggregate.Detail(m.GetDetail()),
+		Hold: aggregate.Hold{
+			Limit: m.GetHold().GetLimit(), Now: metric.Timestamp(m.GetHold().GetNow()),
+			EndsWithSamples: m.GetHold().GetEndsWithSamples(),
+		},
+	}
+	if keys := len(m.GetGroupBy()); keys > 0 {
+		spec.Groups = slices.Collect(slices.Chunk(m.GetGroups(), keys))
 	}
 	if op := m.GetWhereOp(); op != 0 {
 		if spec.Where, err = aggregate.NewWhere(aggregate.Comparison(min(op, math.MaxUint8)),
@@ -181,6 +192,7 @@ func encodeTable(t aggregate.Table, detail aggregate.Detail) *workerpb.Table {
 		}
 	}
 	m.Details, m.Edges = encodeDetails(t, detail), encodeEdges(t.Edges)
+	m.Timelines = encodeTimelines(t.Groups)
 	return m
 }
 
@@ -223,7 +235,7 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 			Tags:  m.GetTags()[i*tagsPerGroup : (i+1)*tagsPerGroup : (i+1)*tagsPerGroup],
 			Cells: cells[done : done+n : done+n],
 		}
-		if n == 0 || i > 0 && slices.Compare(t.Groups[i-1].Tags, g.Tags) >= 0 {
+		if (n == 0) != q.HasHolds() || (i > 0 && slices.Compare(t.Groups[i-1].Tags, g.Tags) >= 0) {
 			return aggregate.Table{}, fmt.Errorf("decode table: group %d: %w", i, errMessage)
 		}
 		if err := decodeCells(m, done, g, details); err != nil {
@@ -231,6 +243,9 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 		}
 		t.Groups[i] = g
 		done += n
+	}
+	if err := decodeTimelines(m.GetTimelines(), q, t.Groups); err != nil {
+		return aggregate.Table{}, err
 	}
 	var err error
 	t.Edges, err = decodeEdges(m.GetEdges(), q)

@@ -45,6 +45,16 @@ func drawQuery(t *rapid.T) aggregate.Query {
 		GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
 		Detail:  aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll,
 	}
+	if spec.Detail&aggregate.DetailSteps == 0 {
+		spec.Detail &^= aggregate.DetailRates
+	}
+	if spec.Detail&aggregate.DetailHolds != 0 {
+		spec.Detail &= aggregate.DetailHolds | aggregate.DetailLead | aggregate.DetailEdges
+		spec.Hold = aggregate.Hold{Limit: 20, Now: 240, EndsWithSamples: rapid.Bool().Draw(t, "ends with samples")}
+	}
+	if len(spec.GroupBy) == 2 && rapid.Bool().Draw(t, "listed") {
+		spec.Groups = [][]string{{"a", ""}}
+	}
 	if rapid.Bool().Draw(t, "where") {
 		if spec.Where, err = aggregate.ParseWhere("value!=5"); err != nil {
 			t.Fatal(err)
@@ -118,6 +128,11 @@ var sameBits = cmp.Comparer(func(a, b aggregate.Partial) bool {
 		cmp.Equal(plainDetails(a), plainDetails(b), cmpopts.EquateNaNs(), cmpopts.EquateEmpty())
 })
 
+var sameTimelines = cmp.Options{
+	cmp.AllowUnexported(aggregate.TimeCell{}), cmpopts.IgnoreUnexported(aggregate.Timeline{}),
+	cmpopts.EquateNaNs(), cmpopts.EquateEmpty(),
+}
+
 // plainDetails returns details in a form that cmp can compare.
 func plainDetails(p aggregate.Partial) []any {
 	d := p.Details()
@@ -175,9 +190,14 @@ func TestTableRoundTrip(t *testing.T) {
 		}
 		for i, g := range want.Groups {
 			if len(q.GroupBy()) > 0 && !cmp.Equal(g.Tags, got.Groups[i].Tags) ||
-				!cmp.Equal(g.Cells, got.Groups[i].Cells, sameBits) {
+				!cmp.Equal(g.Cells, got.Groups[i].Cells, sameBits, cmpopts.EquateEmpty()) ||
+				!cmp.Equal(g.Timeline, got.Groups[i].Timeline, sameTimelines) {
 				t.Fatalf("group %d=%+v, want %+v", i, got.Groups[i], g)
 			}
+		}
+		sameSeries := cmp.Comparer(func(a, b metric.Series) bool { return a.Key() == b.Key() })
+		if diff := cmp.Diff(want.Edges, got.Edges, sameSeries, cmpopts.EquateNaNs()); diff != "" {
+			t.Fatalf("edges (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -196,7 +216,8 @@ func roundTripQuery(t *rapid.T, q aggregate.Query) aggregate.Query {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Where() != q.Where() || got.Detail() != q.Detail() ||
+	if got.Where() != q.Where() || got.Detail() != q.Detail() || got.Hold() != q.Hold() ||
+		!reflect.DeepEqual(got.ListedGroups(), q.ListedGroups()) ||
 		!reflect.DeepEqual(got.Window(), q.Window()) ||
 		!cmp.Equal(got.Narrowing().Cells(), q.Narrowing().Cells(), cmpopts.EquateEmpty()) {
 		t.Fatalf("query=%+v, want %+v", got, q)
@@ -210,11 +231,12 @@ func TestMissingDetailsAreRejected(t *testing.T) {
 		q := drawQuery(t)
 		table := drawTable(t, q)
 		m := encodeTable(table, q.Detail())
-		if m.GetDetails() == nil {
-			return
+		part := m.GetDetails().ProtoReflect()
+		if m.GetTimelines() != nil && (m.GetDetails() == nil || rapid.Bool().Draw(t, "of timelines")) {
+			part = m.GetTimelines().ProtoReflect()
 		}
 		columns := []protoreflect.FieldDescriptor{}
-		m.GetDetails().ProtoReflect().Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
+		part.Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
 			columns = append(columns, f)
 			return true
 		})
@@ -223,7 +245,7 @@ func TestMissingDetailsAreRejected(t *testing.T) {
 		}
 		slices.SortFunc(columns, func(a, b protoreflect.FieldDescriptor) int { return int(a.Number() - b.Number()) })
 		f := rapid.SampledFrom(columns).Draw(t, "column")
-		list := m.GetDetails().ProtoReflect().Mutable(f).List()
+		list := part.Mutable(f).List()
 		list.Truncate(rapid.IntRange(0, list.Len()-1).Draw(t, "left"))
 		if got, err := decodeTable(m, q); err == nil {
 			t.Fatalf("without the end of %s: taken as %+v", f.Name(), got)

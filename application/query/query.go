@@ -55,6 +55,16 @@ var errCalendar = fault.New(fault.Unavailable, "format_level",
 		"once all run this version, send POST /cluster/upgrade").
 	WithRetryAfter(30 * time.Second)
 
+// errOlderNode rejects aggregations that a node in the query does not know.
+var errOlderNode = fault.New(fault.Unavailable, "older_node",
+	"a node with samples of this metric runs an earlier version, which knows no time_avg, integral and duration; "+
+		"try again once all nodes run this version").
+	WithRetryAfter(30 * time.Second)
+
+// warningOlderNode explains a rate that is computed without timelines.
+const warningOlderNode = "a node with samples of this metric runs an earlier version, so rate ignores the time " +
+	"between samples until all nodes run this version"
+
 // Service serves queries. It is safe for concurrent use and owns no goroutine.
 type Service struct {
 	placement shard.Map
@@ -122,14 +132,28 @@ func (s *Service) compute(
 		}
 	}
 	search := aggregate.NewSearch(query)
-	if err := s.search(ctx, search, memory, req.Requirement); err != nil {
+	err := s.search(ctx, search, memory, req.Requirement)
+	if aggregate.IsUnknownDetail(err) {
+		if query.IsTimeWeighted() {
+			return aggregate.Result{}, errOlderNode.WithCause(err)
+		}
+		query.WithoutRates = true
+		search = aggregate.NewSearch(query)
+		memory.settle(0)
+		err = s.search(ctx, search, memory, req.Requirement)
+	}
+	if err != nil {
 		return aggregate.Result{}, err
 	}
 	if !search.Known() {
 		return aggregate.Result{}, fault.Newf(fault.NotFound, "metric_not_found",
 			"metric %q has no series; check the name, or record a sample of it first", req.Query.Metric())
 	}
-	return search.Result()
+	result, err := search.Result()
+	if query.WithoutRates {
+		result.Warnings = append(result.Warnings, warningOlderNode)
+	}
+	return result, err
 }
 
 // search runs the rounds of a search. It stops after the first if the metric has no series.

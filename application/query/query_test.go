@@ -613,3 +613,28 @@ func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
 		wantFault(t, err, fault.Unavailable, "format_level")
 	}
 }
+
+// TestNodeWithoutTimelines covers nodes up to 34d7c841, which reject the details of timelines.
+func TestNodeWithoutTimelines(t *testing.T) {
+	r := newRig(t)
+	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
+	r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
+			if q.HasTimeline() {
+				return aggregate.Table{}, fault.Field("detail", "is unknown", "details that this release knows")
+			}
+			return aggregate.Table{SeriesKnown: true}, nil
+		})
+	run := func(aggregations ...aggregate.Aggregation) (aggregate.Result, error) {
+		return r.Aggregate(t.Context(), inbound.AggregateRequest{
+			Request: aggregate.Request{Query: r.query, Aggregations: aggregations},
+		})
+	}
+	result, err := run(aggregate.Rate)
+	defer result.Release()
+	if err != nil || len(result.Warnings) != 1 {
+		t.Errorf("rate: %v with the warnings %q, want a result with one", err, result.Warnings)
+	}
+	_, err = run(aggregate.Rate, aggregate.Integral)
+	wantFault(t, err, fault.Unavailable, "older_node")
+}

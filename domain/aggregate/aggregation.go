@@ -29,12 +29,18 @@ const (
 	// add up. A decrease is a counter reset to zero; the step is then the new value. In a delta series each sample
 	// is a step, also for Rate and Delta.
 	Increase
-	// Rate is Increase per second: divided by the window's width or, without windows, by the time between the series'
-	// last sample and the one before the range or, if there is none, the first. The rate of a group is the sum over its
-	// series.
+	// Rate is the growth per second, with each step spread evenly over its time: that of a group within a window,
+	// divided by the window's part of the range. Without windows, the range shrinks to the samples. See DESIGN.md.
 	Rate
 	// Delta is the sum of all steps without reset handling, so decreases are negative. It is meant for gauges.
 	Delta
+	// TimeAvg is Integral divided by Duration. These three are time-weighted: a value holds until the next sample of
+	// its series (see Hold), and counts while it passes the query's condition.
+	TimeAvg
+	// Integral is the sum of value × seconds.
+	Integral
+	// Duration is the number of seconds with a value, summed over series.
+	Duration
 )
 
 // A quantile is encoded as quantileBase, which stands for p0, plus its hundredths of a percent.
@@ -52,22 +58,42 @@ type aggregation struct {
 	measure  *Measure // needed in addition to count, sum, minimum and maximum
 	detail   Detail   // other details that it needs
 	recorded bool     // empty windows stay null even with FillZero
+	amount   bool     // it measures what happens in a window, so FillPrevious gives 0 instead of repeating it
+	// weighted replaces evaluate for a time-weighted aggregation.
+	weighted func(in *integrals) (value float64, defined bool)
 }
 
 // aggregations lists all aggregations without parameters, in the order in which errors, the command line, openapi.yaml
 // and the console list them. To add one, append a line here and add a file with its functions and, if it needs one, its
 // Measure with a new Detail, as spread.go does for stddev. The naive reference implementations in search_test.go,
-// tests/contract and tests/e2e need it too.
+// tests/contract and tests/e2e need it too, or that in tests/support/overtime if it depends on time.
 var aggregations = [...]aggregation{
-	// see evaluate
-	Avg: {name: "avg"}, Min: {name: "min"}, Max: {name: "max"}, Sum: {name: "sum"}, Count: {name: "count"},
+	// The first five are in evaluate.
+	Avg:      {name: "avg"},
+	Min:      {name: "min"},
+	Max:      {name: "max"},
+	Sum:      {name: "sum", amount: true},
+	Count:    {name: "count", amount: true},
 	First:    {name: "first", detail: DetailEnds, recorded: true, evaluate: first},
 	Last:     {name: "last", detail: DetailEnds, recorded: true, evaluate: last},
 	Stddev:   {name: "stddev", measure: &spread, recorded: true, evaluate: deviation},
-	Increase: {name: "increase", detail: DetailSteps | DetailLead, evaluate: increase},
-	Rate:     {name: "rate", detail: DetailSteps | DetailLead, evaluate: rate},
-	Delta:    {name: "delta", detail: DetailSteps | DetailLead, evaluate: delta},
+	Increase: {name: "increase", detail: DetailSteps | DetailLead, amount: true, evaluate: increase},
+	Rate:     {name: "rate", detail: DetailSteps | DetailLead | DetailRates, amount: true, evaluate: rateOfSteps},
+	Delta:    {name: "delta", detail: DetailSteps | DetailLead, amount: true, evaluate: delta},
+	TimeAvg:  {name: "time_avg", weighted: timeAverage},
+	Integral: {name: "integral", amount: true, weighted: integral},
+	Duration: {name: "duration", amount: true, weighted: duration},
 }
+
+// IsTimeWeighted reports whether f weights each value by the time for which it holds.
+func (f Aggregation) IsTimeWeighted() bool {
+	return int(f) < len(aggregations) && aggregations[f].weighted != nil
+}
+
+func (f Aggregation) isAmount() bool { return int(f) < len(aggregations) && aggregations[f].amount }
+
+// repeats reports whether FillPrevious repeats the value of f.
+func (f Aggregation) repeats() bool { return !f.isAmount() && !f.IsTimeWeighted() }
 
 // AggregationNames returns the names of all aggregations without parameters.
 func AggregationNames() []string {

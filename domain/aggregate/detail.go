@@ -20,16 +20,29 @@ const (
 	DetailLead                      // with DetailSteps: include the step that leads into the range
 	DetailNewest                    // only the newest sample of each series counts
 	DetailEdges                     // with an ordered detail: an Edge for each series without a lead; level 4
+	DetailRates                     // with DetailSteps: a Timeline of the speeds between samples
+	DetailHolds                     // instead of partials: a Timeline of the values between samples
 
 	// modifiers change how samples are folded; partials do not carry them.
-	modifiers = DetailLead | DetailNewest | DetailEdges
+	modifiers = DetailLead | DetailNewest | DetailEdges | DetailRates | DetailHolds
 )
 
 // ordered is the set of details that need a series' samples to be added in order.
 const ordered = DetailEnds | DetailSteps
 
-// DetailOf returns the details that aggregations need in the first round. Quantiles need none: their search starts from
-// count, minimum and maximum.
+// isValid reports whether this release knows all details, and whether they go together.
+func (d Detail) isValid() bool {
+	switch {
+	case d&DetailHolds != 0:
+		return d&^(DetailHolds|DetailLead|DetailNewest|DetailEdges) == 0
+	case d&DetailRates != 0 && d&DetailSteps == 0:
+		return false
+	}
+	return d&^DetailAll == 0
+}
+
+// DetailOf returns the details that aggregations need of the partials of samples. Quantiles need none: their search
+// starts from count, minimum and maximum. Time-weighted aggregations have a query of their own.
 func DetailOf(requested []Aggregation) (d Detail) {
 	for _, f := range requested {
 		if int(f) >= len(aggregations) {

@@ -1,5 +1,7 @@
 package aggregate
 
+import "github.com/raftmetrics/raftmetrics/domain/metric"
+
 // SetSamplesLeft lets folds of b read n more samples.
 func SetSamplesLeft(b *Builder, n int64) { b.samplesLeft = n }
 
@@ -9,5 +11,7 @@ func SetHeldLeft(b *Builder, n int) { b.heldLeft = n }
 // Finish completes a one-round search. Exact quantiles, which need more rounds, return ErrNoDetail here.
 func Finish(q Query, t Table, aggregations []Aggregation, fill Fill) (Result, error) {
 	f := newFinisher(Request{Query: q, Aggregations: aggregations, Fill: fill})
-	return f.finish(t, t)
+	all := extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime}
+	all.addWindows(t)
+	return f.finish(t.Groups, all)
 }

@@ -1,15 +1,24 @@
 package aggregate
 
-import "github.com/raftmetrics/raftmetrics/domain/metric"
+import (
+	"math"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // finisher turns a query's merged table into its result.
 type finisher struct {
 	query        Query
 	aggregations []Aggregation
 	fill         Fill
-	fillUntil    *metric.Timestamp
+	now          metric.Timestamp
+	endsNow      bool
+	isWeighted   bool               // an aggregation is time-weighted
+	hasTimelines bool               // an aggregation is computed from timelines
 	exact        *quantiles         // the exact quantiles, if any were requested
 	exactIndexes []int              // for each aggregation, its index in exact
+	covered      period             // the time of the range
 	first, last  metric.Timestamp   // starts of the first and last window to fill
 	windows      int                // from first to last
 	empty        bool               // no window at all
@@ -18,9 +27,11 @@ type finisher struct {
 }
 
 func newFinisher(req Request) *finisher {
-	f := &finisher{query: req.Query, aggregations: req.Aggregations, fill: req.Fill, exactIndexes: make([]int,
-		len(req.Aggregations))}
-	f.fillUntil = req.FillUntil
+	f := &finisher{
+		query: req.Query, aggregations: req.Aggregations, fill: req.Fill, now: req.Now, endsNow: req.EndsNow,
+		isWeighted: req.IsTimeWeighted(), exactIndexes: make([]int, len(req.Aggregations)),
+	}
+	f.hasTimelines = f.isWeighted || slices.Contains(req.Aggregations, Rate)
 	place := 0
 	for i, fn := range req.Aggregations {
 		if _, is := fn.Quantile(); is {
@@ -31,21 +42,26 @@ func newFinisher(req Request) *finisher {
 	return f
 }
 
-// finish returns a result with the groups of t. The filled windows span those of all.
-func (f *finisher) finish(t, all Table) (Result, error) {
-	f.resultGroups = t.Groups
+// finish returns a result with the given groups. The filled windows span those of all samples.
+func (f *finisher) finish(groups []Group, all extent) (Result, error) {
+	f.resultGroups = groups
 	if len(f.query.groupBy) == 0 && len(f.resultGroups) == 0 {
 		f.resultGroups = []Group{{}}
 	}
-	if err := f.spanWindows(all); err != nil {
+	f.covered = f.coveredBy(all.holds)
+	if err := f.spanWindows(all.windows); err != nil {
 		return Result{}, err
 	}
 	result := Result{Query: f.query, GroupCount: len(f.resultGroups), finisher: f}
+	if f.hasTimelines {
+		if err := f.rehearse(&result); err != nil {
+			return Result{}, err
+		}
+		return result, nil
+	}
 	for i := range f.resultGroups {
 		g := &f.resultGroups[i]
-		n := f.windowCount(g)
-		result.CellCount += n
-		result.WindowsMost = max(result.WindowsMost, n)
+		result.countWindows(f.windowCount(g))
 		for j := range g.Cells {
 			if err := f.check(&g.Cells[j]); err != nil {
 				return Result{}, err
@@ -53,6 +69,51 @@ func (f *finisher) finish(t, all Table) (Result, error) {
 		}
 	}
 	return result, nil
+}
+
+// coveredBy returns the time of the range, whose open ends are those of the samples for time-weighted aggregations.
+func (f *finisher) coveredBy(samples metric.Interval) period {
+	covered := period{start: math.MinInt64, end: 2 * never}
+	switch from := f.query.span.From(); {
+	case from != metric.TimestampMin:
+		covered.start = from
+	case !samples.IsEmpty():
+		covered.start = samples.First()
+	}
+	switch to := f.query.span.To(); {
+	case to != metric.TimestampMax:
+		covered.end = f.query.rangeEnd()
+	case !samples.IsEmpty() && !f.endsNow:
+		covered.end = samples.Last()
+	}
+	return covered
+}
+
+// rehearse reads a result with timelines once, because only that shows its windows, its share of held time, and whether
+// a value overflows.
+func (f *finisher) rehearse(result *Result) error {
+	var held, all Compensated
+	for r := newResultReader(f); r.NextGroup(); {
+		windows := 0
+		for ; windows <= WindowsMax && r.NextWindow(); windows++ {
+			all.add(r.held.micros, 0)
+		}
+		result.countWindows(windows)
+		switch {
+		case r.err != nil:
+			return r.err
+		case windows > WindowsMax:
+			return ErrTooManyWindows.WithDetail("limit", WindowsMax)
+		case result.CellCount > CellsMax:
+			return ErrTooManyCells.WithDetail("limit", CellsMax)
+		case r.group.Holds != nil:
+			held.Add(r.group.Holds.Held)
+		}
+	}
+	if f.isWeighted {
+		result.HeldShare = new(min(1, (held.High+held.Low)/max(1, all.High+all.Low)))
+	}
+	return nil
 }
 
 // check returns the error that evaluating a cell's aggregations would return, because a response that has started
@@ -76,26 +137,19 @@ func (f *finisher) check(c *Cell) error {
 	return nil
 }
 
-// spanWindows determines which windows a filled result spans.
-func (f *finisher) spanWindows(t Table) error {
+// spanWindows determines which windows a filled result spans, given the starts of those with samples.
+func (f *finisher) spanWindows(sampled metric.Interval) error {
 	w, r := f.query.window, f.query.span
 	if w.IsZero() || f.fill == FillNone {
 		return nil
 	}
-	f.empty = true
-	for _, g := range t.Groups {
-		first, last := g.Cells[0].Start, g.Cells[len(g.Cells)-1].Start
-		if f.empty {
-			f.first, f.last, f.empty = first, last, false
-		}
-		f.first, f.last = min(f.first, first), max(f.last, last)
-	}
+	f.first, f.last, f.empty = sampled.First(), sampled.Last(), sampled.IsEmpty()
 	fromOpen, toOpen := r.From() == metric.TimestampMin, r.To() == metric.TimestampMax
 	if !fromOpen {
 		f.first = w.Start(r.From())
 	}
-	if !fromOpen && toOpen && f.fillUntil != nil {
-		last := w.Start(*f.fillUntil)
+	if !fromOpen && toOpen && f.endsNow {
+		last := w.Start(f.now)
 		if !f.empty {
 			last = max(last, f.last)
 		}

@@ -41,6 +41,14 @@ type Fold struct {
 	// The samples of a delta series are its steps. deltas is their sum in the current cell.
 	isDelta bool
 	deltas  Compensated
+
+	timeline *Timeline // of the group, if the query has them
+	// With DetailRates: the first value in the current cell, and the outer steps so far.
+	opening float64
+	outer   OuterSteps
+	// With DetailHolds, the fold has no cell, and only this state:
+	isHeld  bool
+	holding Holding
 }
 
 // Fold returns a fold of series, which the query selects. It returns ErrTooManyCells over the
@@ -78,12 +86,20 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 	}
 	b.fold = Fold{group: group, where: b.query.where, detail: b.query.detail &^ modifiers, active: true}
 	b.fold.isDelta = b.query.HasSteps() && tags.IsDelta()
+	if b.query.HasTimeline() {
+		b.fold.timeline = b.timelineOf(group.g)
+		b.fold.isHeld, b.fold.holding = b.query.HasHolds(), noHolding
+	}
+	if b.fold.isHeld && b.fold.isDelta && group.g != b.unlisted {
+		return nil, ErrDeltaNotHeld
+	}
 	return &b.fold, nil
 }
 
-// Lead starts the fold with the series' newest finite sample before the range that passes the query's condition; see
-// Query.NeedsLead. It must be called before samples are added.
+// Lead starts the fold with the series' newest sample before the range for which Query.IsLead holds; see
+// Query.NeedsLead. It must be called first.
 func (f *Fold) Lead(at metric.Timestamp, value float64) {
+	f.holding = holdingOf(Point{At: at, Value: value})
 	f.some, f.firstAt, f.lastAt, f.value = true, at, at, value
 	f.led = true
 }
@@ -92,6 +108,9 @@ func (f *Fold) Lead(at metric.Timestamp, value float64) {
 // Query.Ordered is true, the samples of a series must be added ascending by time, and in log order at the same time, in
 // one fold. It returns ErrTooManySamples, ErrTooManyCells, ErrTooManyWindows or ErrTooManyHeld over a limit.
 func (f *Fold) Add(at metric.Timestamp, value float64) error {
+	if f.isHeld {
+		return f.AddAll([]int64{int64(at)}, []float64{value})
+	}
 	b := f.group.b
 	if err := b.count(1); err != nil {
 		return err
@@ -129,6 +148,9 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 	if err := b.count(int64(len(times))); err != nil {
 		return err
 	}
+	if f.isHeld {
+		return f.addHeld(times, values)
+	}
 	for len(times) > 0 {
 		start, end := f.start, f.end
 		if at := metric.Timestamp(times[0]); f.cell == nil || at < start || at >= end {
@@ -159,6 +181,9 @@ func (f *Fold) follow(times []int64, values []float64) {
 			f.deltas.add(v, 0)
 		}
 	} else if f.detail&DetailSteps != 0 {
+		if f.timeline != nil {
+			f.outer.addAll(Point{At: f.lastAt, Value: f.value}, times, values)
+		}
 		before := f.value
 		for _, v := range values {
 			if v < before {
@@ -226,7 +251,10 @@ func (f *Fold) move(at metric.Timestamp) error {
 	}
 	b := f.group.b
 	f.start, f.end = b.query.window.bounds(at)
-	start := b.query.window.Start(at)
+	start := f.start
+	if b.query.window.IsZero() {
+		start = 0
+	}
 	cell, err := f.group.Cell(start)
 	if err != nil {
 		return err
@@ -258,6 +286,9 @@ func (f *Fold) leave() error {
 			x.Ends.Last = last
 		}
 	}
+	if f.timeline != nil {
+		f.leaveRate()
+	}
 	if f.isDelta {
 		x.Steps.merge(Steps{Increase: f.deltas, Delta: f.deltas})
 		f.grown.Add(f.deltas)
@@ -273,6 +304,9 @@ func (f *Fold) leave() error {
 func (f *Fold) addDetail(at metric.Timestamp, value float64) {
 	if f.detail&ordered != 0 {
 		f.enterCell(at, value)
+		if f.timeline != nil {
+			f.outer.add(stepBetween(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value}))
+		}
 		if f.isDelta {
 			f.deltas.add(value, 0)
 		} else if value < f.value {
@@ -293,12 +327,15 @@ func (f *Fold) enterCell(at metric.Timestamp, value float64) {
 	}
 	f.inside = true
 	if !f.some { // no step leads to it
-		f.some, f.firstAt, f.firstValue, f.value = true, at, value, value
+		f.some, f.firstAt, f.firstValue = true, at, value
+		f.lastAt, f.value = at, value
 		if f.isDelta { // it happened before firstAt, so it is no part of the slope
 			f.grown.add(-value, 0)
 		}
+	} else if f.timeline != nil && !f.isDelta {
+		f.group.b.spreadStep(f.timeline, Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value})
 	}
-	f.base = f.value
+	f.base, f.opening = f.value, value
 	if f.detail&DetailEnds == 0 {
 		return
 	}
@@ -327,25 +364,37 @@ func (b *Builder) endFold() {
 		return
 	}
 	f.active = false
-	if err := f.leave(); err != nil && b.err == nil {
-		b.err = err
-	}
-	if f.detail&ordered != 0 && f.cell != nil {
-		b.endSeries(f.cell, f.led, Edge{
-			Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value}, Increase: f.grown,
-		})
+	b.fail(f.leave())
+	needsJoin := b.query.NeedsEdges() && !f.led
+	switch {
+	case f.group.g == b.unlisted:
+	case f.isHeld && !needsJoin:
+		b.endHolding(f.timeline, &f.holding)
+	case f.isHeld && f.holding != noHolding:
+		b.addEdge(Edge{Series: f.series, Holding: new(f.holding)})
+	case f.detail&ordered != 0 && f.cell != nil:
+		e := Edge{
+			Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value},
+			Increase: f.grown, Steps: f.outer,
+		}
+		if needsJoin {
+			b.addEdge(e)
+		} else if f.detail&DetailSteps != 0 {
+			b.endSteps(f.group.g, f.cell.more.Steps, &e, f.isDelta)
+		}
 	}
 }
 
-// endSeries adds the slope of a whole series to the cell of its last sample, or leaves that to a Joiner.
-func (b *Builder) endSeries(last *Partial, led bool, e Edge) {
-	switch {
-	case b.query.detail&DetailEdges != 0 && !led:
-		b.edges = append(b.edges, e)
-		if err := b.charge(e.bytes()); err != nil && b.err == nil {
-			b.err = err
-		}
-	case b.query.detail&DetailSteps != 0:
-		last.more.Steps.addSlope(e)
+// addEdge leaves the rest of a series to a Joiner.
+func (b *Builder) addEdge(e Edge) {
+	b.edges = append(b.edges, e)
+	b.fail(b.charge(e.bytes()))
+}
+
+// endSteps adds what depends on a whole series. last has the steps of the cell with its last sample.
+func (b *Builder) endSteps(g *groupBuilder, last *Steps, e *Edge, isDelta bool) {
+	last.Slope.add(e.slope(), 0)
+	if b.query.HasTimeline() {
+		b.endRate(b.timelineOf(g), e, isDelta)
 	}
 }

@@ -16,6 +16,8 @@ type groupBuilder struct {
 	pieces  [][]Cell                 // backing memory of cells, in the same order
 	recent  int                      // index of the last cell looked up
 	byStart map[metric.Timestamp]int // index by start; nil while cells are ascending
+
+	timeline *Timeline // nil until a query that has timelines needs it
 }
 
 // find returns the index of a cell, or -1.

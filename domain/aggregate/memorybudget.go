@@ -17,7 +17,11 @@ const (
 	sumBytes    = 16 // of a Measure
 	targetBytes = 80
 	heldBytes   = 8
-	edgeBytes   = 256 // including its series, except for the key
+	edgeBytes   = 304 // including its series, except for the key
+
+	timelineBytes = 120
+	timeCellBytes = 96
+	marginBytes   = 24
 )
 
 // reserveStepMax bounds how much a builder reserves ahead of its needs.
@@ -57,6 +61,16 @@ func (q Query) tableBytes(groups, cells int) int64 {
 	}
 	cell += int64(q.detail.sums()) * sumBytes
 	return int64(groups)*groupBytes + int64(cells)*cell
+}
+
+// groupsBytes estimates the memory of a table's groups.
+func (q Query) groupsBytes(groups []Group) (bytes int64) {
+	cells := 0
+	for i := range groups {
+		cells += len(groups[i].Cells)
+		bytes += groups[i].Timeline.bytes()
+	}
+	return bytes + q.tableBytes(len(groups), cells)
 }
 
 // charge reserves memory for what the builder adds, in growing steps.

@@ -1,8 +1,10 @@
 package aggregate
 
 import (
+	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -32,10 +34,11 @@ type Query struct {
 	groupBy  []string
 	where    Where
 	detail   Detail
+	hold     Hold
 
 	narrowing Narrowing
 	memory    MemoryBudget
-	awaited   []string // see IsSettledBy; not sent to other nodes
+	listed    map[string][]string // the tags of the only groups, by key; nil: all groups
 }
 
 // QuerySpec holds the parameters of NewQuery.
@@ -49,6 +52,8 @@ type QuerySpec struct {
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
 	// Narrowing lists the spans to count per cell. It must be set exactly when Detail has DetailNarrow.
 	Narrowing Narrowing
+	Hold      Hold       // with DetailHolds
+	Groups    [][]string // see Query.ListedGroups; none: all groups
 }
 
 // NewQuery checks spec. A range closed at both ends must not span more than WindowsMax windows.
@@ -74,13 +79,17 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		return Query{}, fault.Field(FieldGroupBy, "names "+strconv.Itoa(len(spec.GroupBy))+" keys",
 			"at most "+strconv.Itoa(metric.TagsMax))
 	}
-	if spec.Detail&^DetailAll != 0 || (spec.Detail&DetailNarrow != 0) == spec.Narrowing.IsZero() {
-		return Query{}, fault.Field("detail", "is unknown or does not go with narrowing",
+	if !spec.Detail.isValid() || !spec.Hold.isValid() || (spec.Detail&DetailNarrow != 0) == spec.Narrowing.IsZero() {
+		return Query{}, fault.Field(fieldDetail, "is unknown or does not go with narrowing",
 			"details that this release knows")
 	}
 	q := Query{
 		metric: spec.Metric, matchers: spec.Matchers, span: spec.Range, window: spec.Window,
 		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing,
+		hold: spec.Hold,
+	}
+	if len(spec.Groups) > 0 {
+		q = q.listing(spec.Groups)
 	}
 	if spec.Range.From() != metric.TimestampMin && spec.Range.To() != metric.TimestampMax {
 		if err := CheckWindows(spec.Window, spec.Range.From(), spec.Range.To()); err != nil {
@@ -88,6 +97,15 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		}
 	}
 	return q, nil
+}
+
+const fieldDetail = "detail"
+
+// IsUnknownDetail reports whether err is that of a node of an older release, which does not know a detail of a query.
+func IsUnknownDetail(err error) bool {
+	var rejected *fault.Error
+	return errors.As(err, &rejected) && rejected.Kind() == fault.Invalid &&
+		strings.HasPrefix(rejected.Message(), fieldDetail+": ")
 }
 
 // CheckWindows returns an error for more than WindowsMax windows between first and last.
@@ -165,7 +183,7 @@ func (q Query) WithoutWindows(detail Detail) Query {
 }
 
 // Ordered reports whether the samples of each series must be added in order, see Fold.
-func (q Query) Ordered() bool { return q.detail&ordered != 0 }
+func (q Query) Ordered() bool { return q.detail&(ordered|DetailHolds) != 0 }
 
 // NeedsLead reports whether folds need the newest sample of each series before the range; see Fold.Lead.
 func (q Query) NeedsLead() bool {

@@ -63,16 +63,3 @@ func (r Ranking) rank(groups []Group, values []Value) []Group {
 	}
 	return kept
 }
-
-// mergeWindows merges all of a group's windows into one partial, which gives the mergeable aggregations over the whole
-// range.
-func mergeWindows(g Group) Partial {
-	if len(g.Cells) == 1 {
-		return g.Cells[0].Partial
-	}
-	var p Partial
-	for _, c := range g.Cells {
-		p.Merge(c.Partial)
-	}
-	return p
-}

@@ -14,7 +14,7 @@ const (
 	FillNone     Fill = iota // omit the window
 	FillNull                 // null
 	FillZero                 // 0
-	FillPrevious             // the values of the last non-empty window, which may precede the range
+	FillPrevious             // the last non-empty window's values, even from before the range; amounts are 0
 )
 
 // ParseFill parses null, 0 or previous.
@@ -45,9 +45,19 @@ type Result struct {
 	WindowsMost int   // the largest number of windows in a group
 	SamplesRead int64 // raw samples read, excluding those in rollups
 	Truncated   bool  // the request's Limit has omitted groups
+	// HeldShare is the share of the Duration of all groups that lies after series' last samples. It is nil unless an
+	// aggregation is time-weighted.
+	HeldShare *float64
+	Warnings  []string // what the result lacks, for people
 
 	finisher *finisher
 	release  func()
+}
+
+// countWindows accounts for the windows of a group.
+func (a *Result) countWindows(n int) {
+	a.CellCount += n
+	a.WindowsMost = max(a.WindowsMost, n)
 }
 
 // OnRelease sets the function that Release calls.

@@ -26,12 +26,16 @@ type ResultReader struct {
 	*finisher
 	groups  []Group // remaining groups
 	group   Group
-	key     string           // of the group, for exact
+	key     string           // of the group, for exact and before
 	cell    int              // index of the group's next cell
-	next    metric.Timestamp // start of the next window, when filling
+	next    metric.Timestamp // start of the next window to fill
 	cells   []Value          // values of the last window with samples
 	filler  []Value          // values of empty windows
-	filling bool             // filler is valid for the next empty window
+	filling bool             // filler is valid for the next empty window, except for what timelines give
+
+	rates, holds timelineReader
+	held         integrals // of the window
+	err          error     // of a value, which is then NaN; finish returns it, so later readers have none
 }
 
 func newResultReader(f *finisher) *ResultReader {
@@ -51,7 +55,8 @@ func (r *ResultReader) NextGroup() bool {
 	}
 	r.group, r.groups = r.groups[0], r.groups[1:]
 	r.cell, r.next, r.filling = 0, r.first, false
-	if r.exact != nil {
+	r.rates, r.holds = readerOf(r.group.Timeline), readerOf(r.group.Holds)
+	if r.exact != nil || r.before != nil {
 		r.key = groupKey(r.group.Tags)
 	}
 	for i, key := range r.query.groupBy {
@@ -63,22 +68,57 @@ func (r *ResultReader) NextGroup() bool {
 // NextWindow advances to the group's next window. It returns false if there is none. A query without windows has
 // exactly one.
 func (r *ResultReader) NextWindow() bool {
-	w, more := r.query.window, r.cell < len(r.group.Cells)
-	switch {
-	case w.IsZero() && !more && r.cell == 0:
-		r.evaluate(&Cell{})
-	case more && (!r.fills() || r.next >= r.group.Cells[r.cell].Start):
-		c := &r.group.Cells[r.cell]
-		r.evaluate(c)
-		r.Start, r.End = c.Start, w.End(c.Start)
-	case r.fills() && (more || r.next <= r.last):
-		r.fillWindow()
-		r.Start, r.End = r.next, w.End(r.next)
-	default:
+	if r.query.window.IsZero() {
+		return r.nextWhole()
+	}
+	sampled := never
+	if r.cell < len(r.group.Cells) {
+		sampled = r.group.Cells[r.cell].Start
+	}
+	start := min(sampled, r.holds.nextCovered(r.End))
+	if r.fills() && r.next <= r.last {
+		start = min(start, r.next)
+	}
+	if start == never {
 		return false
 	}
-	r.next = r.End
+	r.Start, r.End = start, r.query.window.End(start)
+	r.next = max(r.next, r.End)
+	if start == sampled {
+		r.evaluate(&r.group.Cells[r.cell])
+	} else {
+		r.fillWindow()
+	}
+	if r.hasTimelines {
+		r.evaluateTimelines(period{start: r.Start, end: r.End}, start == sampled)
+	}
 	return true
+}
+
+// nextWhole is NextWindow for a query without windows.
+func (r *ResultReader) nextWhole() bool {
+	switch {
+	case r.cell > 0:
+		return false
+	case len(r.group.Cells) == 0:
+		r.evaluate(&Cell{})
+	default:
+		r.evaluate(&r.group.Cells[0])
+	}
+	if r.hasTimelines {
+		r.evaluateTimelines(period{start: metric.TimestampMin, end: never}, len(r.group.Cells) > 0)
+	}
+	return true
+}
+
+// IsCut reports whether a part of the window lies outside the range, or has yet to come. A range that ends less than a
+// second early, as at 23:59:59, does not cut a window of a minute or more.
+func (r *ResultReader) IsCut() bool {
+	missing := r.End - r.covered.end
+	if r.End-r.Start >= metric.Timestamp(60*microsPerSecond) {
+		missing -= metric.Timestamp(microsPerSecond)
+	}
+	return r.Start < r.covered.start || missing > 0 || (r.Start <= r.now && r.now < r.End)
 }
 
 // Ends returns the first and the last sample of the window. It must have samples, and First or Last must be among the
@@ -92,7 +132,7 @@ func (r *ResultReader) SumError() float64 {
 	return lost
 }
 
-// evaluate computes the values of the next cell. finish has already checked that this succeeds.
+// evaluate computes the values of the next cell, except those that timelines give.
 func (r *ResultReader) evaluate(c *Cell) {
 	r.cell++
 	r.Values, r.filling = r.cells, false
@@ -106,12 +146,63 @@ func (r *ResultReader) evaluate(c *Cell) {
 			r.cells[i] = Value{Aggregation: fn, Number: t.value, Null: t.null}
 			continue
 		}
-		v, err := evaluate(&r.query, fn, c)
-		if err != nil { // a bug; NaN cannot be mistaken for a valid number
-			v = Value{Aggregation: fn, Number: math.NaN()}
+		if r.hasTimelines && r.isFromTimeline(fn) {
+			continue
 		}
-		r.cells[i] = v
+		v, err := evaluate(&r.query, fn, c)
+		r.cells[i] = r.checked(v, err)
 	}
+}
+
+// isFromTimeline reports whether evaluateTimelines sets the value of fn.
+func (r *ResultReader) isFromTimeline(fn Aggregation) bool {
+	return fn.IsTimeWeighted() || (fn == Rate && r.group.Timeline != nil)
+}
+
+// checked returns v, or notes the error of computing it. NaN cannot be mistaken for a valid number.
+func (r *ResultReader) checked(v Value, err error) Value {
+	if err != nil {
+		r.err = err
+		return Value{Aggregation: v.Aggregation, Number: math.NaN()}
+	}
+	return v
+}
+
+// evaluateTimelines sets the rate and the time-weighted values of a window.
+func (r *ResultReader) evaluateTimelines(w period, hasSamples bool) {
+	r.held = r.holds.read(w)
+	for i, fn := range r.aggregations {
+		switch {
+		case fn.IsTimeWeighted():
+			r.Values[i] = r.filled(i)
+			if value, defined := aggregations[fn].weighted(&r.held); defined {
+				number, err := finite(value)
+				r.Values[i] = r.checked(Value{Aggregation: fn, Number: number}, err)
+			}
+		case r.isFromTimeline(fn):
+			r.Values[i] = r.checked(r.rate(i, w, hasSamples))
+		}
+	}
+}
+
+// rate returns the aggregation i, which is Rate. A window without samples has one if it lies between two samples, or
+// after the last one of a series that is still reporting.
+func (r *ResultReader) rate(i int, w period, hasSamples bool) (v Value, err error) {
+	t, in := r.group.Timeline, r.rates.read(w)
+	v.Aggregation = Rate
+	switch {
+	case r.query.window.IsZero():
+		rate, ok := t.rateOfRange(&in)
+		if !ok {
+			return evaluate(&r.query, Rate, &r.group.Cells[0])
+		}
+		v.Number, err = finite(rate)
+	case hasSamples || (in.isCovered && w.end > t.Samples.First()):
+		v.Number, err = t.rateIn(w, &in)
+	default:
+		v = r.filled(i)
+	}
+	return v, err
 }
 
 // fillWindow sets the values of a window without samples.
@@ -121,20 +212,22 @@ func (r *ResultReader) fillWindow() {
 		return
 	}
 	r.filling = true
-	var before []Value
-	if r.before != nil {
-		before = r.before[groupKey(r.group.Tags)]
+	for i := range r.aggregations {
+		r.filler[i] = r.filled(i)
 	}
-	for i, fn := range r.aggregations {
-		v := Value{Aggregation: fn, Null: true}
-		switch {
-		case fn == Count, r.fill == FillZero && fillsWithZero(fn):
-			v.Null = false
-		case r.fill == FillPrevious && r.cell > 0:
-			v = r.cells[i]
-		case r.fill == FillPrevious && before != nil:
-			v = before[i]
-		}
-		r.filler[i] = v
+}
+
+// filled returns the value of the aggregation i in a window that has none.
+func (r *ResultReader) filled(i int) Value {
+	fn := r.aggregations[i]
+	switch {
+	case fn == Count, r.fill == FillZero && fillsWithZero(fn), r.fill == FillPrevious && fn.isAmount():
+		return Value{Aggregation: fn}
+	case r.fill != FillPrevious || !fn.repeats():
+	case r.cell > 0:
+		return r.cells[i]
+	case r.before[r.key] != nil:
+		return r.before[r.key][i]
 	}
+	return Value{Aggregation: fn, Null: true}
 }

@@ -1,33 +1,11 @@
 package aggregate
 
 import (
+	"slices"
+
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
-
-// Request is a client's complete query: a Query for partials, and how to compute the result from them.
-type Request struct {
-	Query        Query
-	Aggregations []Aggregation // not empty, each once
-	Fill         Fill
-	Ranking      *Ranking // nil: groups are ordered by their tags
-	Limit        int      // maximum number of groups in the result; 0: all
-	// FillUntil is a time that the filled windows of a range with an open end reach, unless that exceeds a limit. If it
-	// is nil, they end with the last sample.
-	FillUntil *metric.Timestamp
-	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
-	// DetailLead.
-	WithoutLead bool
-}
-
-// first returns the query of the first round.
-func (req *Request) first() Query {
-	detail := DetailOf(req.Aggregations)
-	if req.WithoutLead {
-		detail &^= DetailLead
-	}
-	return req.Query.withDetail(detail)
-}
 
 // Search executes a Request in rounds, each of which needs the table of one Query. Most requests take one round; exact
 // quantiles usually take two or three more. Concurrent writes between rounds are safe. A Search is not safe for
@@ -39,175 +17,309 @@ func (req *Request) first() Query {
 //		…err = s.Take(table of q)
 //	}
 type Search struct {
-	request Request
+	request Request // after stageWhole, its query has only the ranked groups
 	stage   stage
-	all     Table // result of the first round
+	whole   *Search    // in stageWhole
+	ranked  [][]string // the tags of the groups that whole has kept, in their order
 	kept    []Group
-	exact   *quantiles // in stageRank and stageNarrow
-	base    Query      // the query whose cells exact searches
+	extent  extent
+	exact   *quantiles // from stageRank or stageNarrow on
 	earlier *earlier   // from stageEarlier on
 	read    int64      // number of samples that the tables were read from
+	bytes   int64      // memory of the tables that kept comes from
 
-	truncated bool
+	known, truncated bool
+}
+
+// extent says how far all selected samples reach, also those of groups that the result omits.
+type extent struct {
+	windows      metric.Interval // of the starts of their windows
+	rates, holds metric.Interval // the hulls of the timelines' Samples
 }
 
 // stage is the purpose of the next table.
 type stage uint8
 
 const (
-	stageFirst   stage = iota // everything but exact quantiles
-	stageWhole                // groups without windows, to rank them by a quantile
-	stageRank                 // searches the quantile that ranks the groups
+	stageWhole   stage = iota // ranks the groups by a search without windows
+	stageExtent               // finds the windows that a ranked result fills
+	stageSamples              // everything but time-weighted aggregations and exact quantiles
+	stageHolds                // time-weighted aggregations
+	stageChoose               // selects the groups, and needs no table
+	stageRank                 // searches the quantiles of all groups, since one of them ranks
 	stageNarrow               // searches the result's quantiles
-	stageSettled              // nothing more is needed of the range itself
 	stageBefore               // finds the newest sample before the range of each group
 	stageEarlier              // computes the window of that sample
 	stageDone                 // the result is complete
 )
 
 // NewSearch starts a search.
-func NewSearch(request Request) *Search { return &Search{request: request} }
+func NewSearch(request Request) *Search {
+	s := &Search{request: request, stage: stageSamples}
+	s.extent = extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime}
+	if request.Ranking != nil && !request.Query.window.IsZero() {
+		s.stage, s.whole = stageWhole, NewSearch(request.whole())
+	}
+	return s
+}
 
 // Next returns the query whose table Take needs next. more is false once the result is complete.
 func (s *Search) Next() (q Query, more bool, err error) {
-	for {
-		switch s.stage {
-		case stageFirst:
-			return s.request.first(), true, nil
-		case stageWhole:
-			return s.request.Query.WithoutWindows(0), true, nil
-		case stageSettled:
-			s.stage = stageDone
-			if len(s.awaitedGroups()) > 0 {
-				s.stage = stageBefore
-			}
-			continue
-		case stageBefore:
-			return s.request.Query.newestBefore(s.awaitedGroups()), true, nil
-		case stageEarlier:
-			if q, more, err := s.earlier.next(); more || err != nil {
-				return q, more, err
-			}
-			s.stage = stageDone
-			continue
-		case stageDone:
-			return Query{}, false, nil
-		case stageRank, stageNarrow:
+	for s.stage != stageDone {
+		if q, more, err = s.nextOfStage(); more || err != nil {
+			return q, more, err
 		}
-		n, more, err := s.exact.next()
-		if more || err != nil {
-			return s.base.Narrowed(n), more, err
+		if err := s.endStage(); err != nil {
+			return Query{}, false, err
 		}
-		if s.stage == stageRank {
-			s.rank(s.exactRanks())
-		}
-		if s.stage == stageRank && !s.request.Query.window.IsZero() {
-			if err := s.narrow(); err != nil {
-				return Query{}, false, err
-			}
-			continue
-		}
-		s.stage = stageSettled
 	}
+	return Query{}, false, nil
+}
+
+// nextOfStage returns the next query of the stage. more is false if it needs none.
+func (s *Search) nextOfStage() (q Query, more bool, err error) {
+	req := &s.request
+	switch s.stage {
+	case stageWhole:
+		return s.whole.Next()
+	case stageExtent:
+		q = req.Query.withDetail(0)
+		q.groupBy = nil
+		isOpen := req.beginsWithSamples() || req.endsWithSamples()
+		return q, req.Fill != FillNone && isOpen && req.needsSamples(), nil
+	case stageSamples:
+		return req.samplesQuery(), req.needsSamples(), nil
+	case stageHolds:
+		return req.holdsQuery(), req.IsTimeWeighted(), nil
+	case stageRank, stageNarrow:
+		if s.exact != nil {
+			n, more, err := s.exact.next()
+			return req.Query.Narrowed(n), more, err
+		}
+	case stageBefore:
+		if awaited := s.awaitedGroups(); len(awaited) > 0 {
+			return req.Query.newestBefore(awaited), true, nil
+		}
+	case stageEarlier:
+		if s.earlier != nil {
+			return s.earlier.next()
+		}
+	case stageChoose, stageDone:
+	}
+	return Query{}, false, nil
+}
+
+// endStage moves on from a stage that has all its tables.
+func (s *Search) endStage() error {
+	ended := s.stage
+	s.stage++
+	switch ended {
+	case stageWhole:
+		s.takeRanking()
+	case stageExtent:
+		s.request.Query = s.request.Query.OfGroups(s.ranked)
+	case stageChoose:
+		return s.choose()
+	case stageRank:
+		return s.rank()
+	default:
+	}
+	return nil
 }
 
 // Bytes estimates the memory of the search between its rounds.
 func (s *Search) Bytes() int64 {
-	cells := 0
-	for i := range s.all.Groups {
-		cells += len(s.all.Groups[i].Cells)
-	}
-	q := s.request.first()
-	bytes := q.tableBytes(len(s.all.Groups), cells)
+	bytes := s.bytes
 	if s.exact != nil {
 		bytes += s.exact.bytes()
 	}
-	if s.earlier != nil && s.earlier.search != nil {
-		bytes += s.earlier.search.Bytes()
+	if inner := s.inner(); inner != nil {
+		bytes += inner.Bytes()
 	}
 	return bytes
 }
 
+// inner returns the search to which the stage leaves its rounds, or nil.
+func (s *Search) inner() *Search {
+	if s.earlier != nil {
+		return s.earlier.search
+	}
+	return s.whole
+}
+
 // Reduce replaces Take if the table has exceeded the memory. It reports whether Next can continue with smaller ones.
 func (s *Search) Reduce() bool {
+	if inner := s.inner(); inner != nil {
+		return inner.Reduce()
+	}
 	return (s.stage == stageRank || s.stage == stageNarrow) && s.exact.halveRound()
 }
 
 // Known reports, after the first Take, whether the metric has any series.
-func (s *Search) Known() bool { return s.all.SeriesKnown }
+func (s *Search) Known() bool { return s.known }
 
 // Take receives the table of the last query of Next. The search owns it from then on.
-func (s *Search) Take(t Table) (err error) {
+func (s *Search) Take(t Table) error {
 	s.read += t.SamplesRead
+	s.known = s.known || t.SeriesKnown
+	var err error
 	switch s.stage {
-	case stageFirst:
-		s.all, s.kept = t, t.Groups
-		return s.choose()
-	case stageWhole:
-		s.stage, s.base = stageRank, s.request.Query.WithoutWindows(0)
-		s.exact, err = newQuantiles(s.base, t, s.request.Aggregations[:1])
-		return err
+	case stageWhole, stageEarlier:
+		return s.inner().Take(t)
 	case stageRank, stageNarrow:
 		return s.exact.take(t)
+	case stageExtent:
+		s.extent.addWindows(t)
+	case stageSamples:
+		err = s.takeSamples(t)
+	case stageHolds:
+		err = s.takeHolds(t)
 	case stageBefore:
-		s.stage, s.earlier = stageEarlier, newEarlier(s.request, t)
-		return nil
-	case stageEarlier:
-		return s.earlier.search.Take(t)
-	case stageSettled, stageDone:
+		s.earlier = newEarlier(s.request, s.awaitedGroups(), t)
+	case stageChoose, stageDone:
+		return errSearch
 	}
-	return errSearch
+	if err != nil {
+		return err
+	}
+	return s.endStage()
 }
 
-// choose selects the result's groups from the first table, or starts the rounds needed to select them.
+func (e *extent) addWindows(t Table) {
+	for _, g := range t.Groups {
+		e.windows = e.windows.Hull(metric.Between(g.Cells[0].Start, g.Cells[len(g.Cells)-1].Start))
+	}
+}
+
+// samplesOf returns the hull of the Samples of the table's timelines, or ErrNoDetail if a group has none.
+func samplesOf(t Table) (metric.Interval, error) {
+	all := metric.NoTime
+	for i := range t.Groups {
+		if t.Groups[i].Timeline == nil {
+			return all, ErrNoDetail
+		}
+		all = all.Hull(t.Groups[i].Timeline.Samples)
+	}
+	return all, nil
+}
+
+func (s *Search) takeSamples(t Table) error {
+	q := s.request.samplesQuery()
+	s.kept = t.Groups
+	s.extent.addWindows(t)
+	if q.HasTimeline() {
+		samples, err := samplesOf(t)
+		if err != nil {
+			return err
+		}
+		s.extent.rates = s.extent.rates.Hull(samples)
+		if err := q.closeRates(t.Groups, s.extent.rates, s.request.Now); err != nil {
+			return err
+		}
+	}
+	s.bytes += q.groupsBytes(t.Groups)
+	return nil
+}
+
+func (s *Search) takeHolds(t Table) error {
+	q := s.request.holdsQuery()
+	samples, err := samplesOf(t)
+	if err != nil {
+		return err
+	}
+	samples = samples.Hull(s.extent.holds)
+	s.extent.holds = samples
+	if !samples.IsEmpty() { // A last sample at the start of a window gives that window no time.
+		last := max(samples.First(), samples.Last()-1)
+		s.extent.windows = s.extent.windows.Hull(metric.Between(q.window.Start(samples.First()), q.window.Start(last)))
+	}
+	held, err := q.closeHolds(t.Groups, samples)
+	s.kept = withHolds(s.kept, held)
+	s.bytes += q.groupsBytes(held)
+	return err
+}
+
+// withHolds returns the union of groups with samples and groups with the timelines of their values. All are ascending.
+func withHolds(groups, held []Group) []Group {
+	all := make([]Group, 0, max(len(groups), len(held)))
+	for _, h := range held {
+		for len(groups) > 0 && slices.Compare(groups[0].Tags, h.Tags) < 0 {
+			all, groups = append(all, groups[0]), groups[1:]
+		}
+		g := Group{Tags: h.Tags}
+		if len(groups) > 0 && slices.Equal(groups[0].Tags, h.Tags) {
+			g, groups = groups[0], groups[1:]
+		}
+		g.Holds = h.Timeline
+		all = append(all, g)
+	}
+	return append(all, groups...)
+}
+
+// takeRanking ends stageWhole.
+func (s *Search) takeRanking() {
+	whole := s.whole
+	s.whole = nil
+	for _, g := range whole.kept {
+		s.ranked = append(s.ranked, slices.Clone(g.Tags))
+	}
+	s.truncated = whole.truncated
+	s.extent.rates, s.extent.holds = whole.extent.rates, whole.extent.holds
+	s.bytes = int64(len(s.ranked)) * groupBytes
+	if len(s.ranked) == 0 {
+		s.stage = stageDone
+	}
+}
+
+// choose selects the result's groups, unless that needs their quantiles, and starts the search for those.
 func (s *Search) choose() error {
-	r := s.request.Ranking
-	if r == nil {
+	_, byQuantile := s.request.Aggregations[0].Quantile()
+	switch {
+	case s.ranked != nil:
+		s.kept = inOrderOf(s.ranked, s.kept)
+	case s.request.Ranking == nil:
 		s.limit()
-		return s.narrow()
-	}
-	first := s.request.Aggregations[0]
-	if _, is := first.Quantile(); is {
-		if !s.request.Query.window.IsZero() {
-			s.stage = stageWhole
-			return nil
-		}
-		if err := s.narrow(); err != nil {
-			return err
-		}
-		s.stage = stageRank
-		return nil
-	}
-	values, query := make([]Value, len(s.kept)), s.request.Query.WithoutWindows(0)
-	for i, g := range s.kept {
-		var err error
-		if values[i], err = evaluate(&query, first, &Cell{Partial: mergeWindows(g)}); err != nil {
+	case byQuantile:
+		return s.startQuantiles()
+	default:
+		if err := s.rank(); err != nil {
 			return err
 		}
 	}
-	s.rank(values)
-	return s.narrow()
+	s.stage = stageNarrow
+	return s.startQuantiles()
 }
 
-// exactRanks returns each group's ranking quantile.
-func (s *Search) exactRanks() []Value {
-	values := make([]Value, len(s.kept))
-	for i, g := range s.kept {
-		values[i].Null = true
-		start := g.Cells[0].Start
-		if !s.request.Query.window.IsZero() {
-			start = 0
-		}
-		if found := s.exact.values(groupKey(g.Tags), start); found != nil {
-			values[i] = Value{Number: found[0].value, Null: found[0].null}
+// inOrderOf returns those of the ascending groups that have the given tags, in their order.
+func inOrderOf(tags [][]string, groups []Group) []Group {
+	ordered := make([]Group, 0, len(tags))
+	for _, wanted := range tags {
+		i, found := slices.BinarySearchFunc(groups, wanted, func(g Group, wanted []string) int {
+			return slices.Compare(g.Tags, wanted)
+		})
+		if found {
+			ordered = append(ordered, groups[i])
 		}
 	}
-	return values
+	return ordered
 }
 
-func (s *Search) rank(values []Value) {
+// rank keeps the groups of the ranking, for a request without windows.
+func (s *Search) rank() error {
+	by := s.request
+	by.Aggregations = by.Aggregations[:1]
+	f := newFinisher(by)
+	f.exact, f.resultGroups = s.exact, s.kept
+	values := make([]Value, 0, len(s.kept))
+	for r := newResultReader(f); r.NextGroup() && r.NextWindow(); {
+		if r.err != nil {
+			return r.err
+		}
+		values = append(values, r.Values[0])
+	}
 	s.kept = s.request.Ranking.rank(s.kept, values)
 	s.limit()
+	return nil
 }
 
 func (s *Search) limit() {
@@ -217,18 +329,16 @@ func (s *Search) limit() {
 	}
 }
 
-// narrow starts the search for the exact quantiles of the kept groups, if the request has any.
-func (s *Search) narrow() (err error) {
-	var naiveSample []Aggregation
+// startQuantiles starts the search for the exact quantiles of the kept groups, if the request has any.
+func (s *Search) startQuantiles() (err error) {
+	var wanted []Aggregation
 	for _, f := range s.request.Aggregations {
 		if _, is := f.Quantile(); is {
-			naiveSample = append(naiveSample, f)
+			wanted = append(wanted, f)
 		}
 	}
-	s.exact, s.stage = nil, stageSettled
-	if naiveSample != nil {
-		s.stage, s.base = stageNarrow, s.request.Query
-		s.exact, err = newQuantiles(s.base, Table{Groups: s.kept}, naiveSample)
+	if wanted != nil {
+		s.exact, err = newQuantiles(s.request.Query, Table{Groups: s.kept}, wanted)
 	}
 	return err
 }
@@ -236,19 +346,19 @@ func (s *Search) narrow() (err error) {
 var errSearch = fault.New(fault.Internal, "search_order",
 	"internal error: search steps called out of order; please report it")
 
-// Result returns the result once Next has returned more = false. It returns ErrOverflow for a sum or avg out of range,
-// and ErrTooManyWindows or ErrTooManyCells if filling exceeds the limits.
+// Result returns the result once Next has returned more = false. It returns ErrOverflow for a value out of range, and
+// ErrTooManyWindows or ErrTooManyCells if the windows without samples exceed the limits.
 func (s *Search) Result() (Result, error) {
 	if s.stage != stageDone {
 		return Result{}, errSearch
 	}
 	f := newFinisher(s.request)
 	f.exact = s.exact
+	var warnings []string
 	if s.earlier != nil {
-		f.before = s.earlier.values
+		f.before, warnings = s.earlier.values, s.earlier.warnings()
 	}
-	result, err := f.finish(Table{SeriesKnown: s.all.SeriesKnown, Groups: s.kept}, s.all)
-	result.SamplesRead = s.read
-	result.Truncated = s.truncated
+	result, err := f.finish(s.kept, s.extent)
+	result.SamplesRead, result.Truncated, result.Warnings = s.read, s.truncated, warnings
 	return result, err
 }

@@ -48,6 +48,39 @@ var anyTraces = rapid.Custom(func(r *rapid.T) (all []trace) {
 	return all
 })
 
+// foldInto adds the series to a builder as storage does, with add for its samples in the range.
+func (one trace) foldInto(b *aggregate.Builder, add func(*aggregate.Fold, []int64, []float64) error) error {
+	q := b.Query()
+	if !q.Matchers().Match(one.series.Tags()) {
+		return nil
+	}
+	f, err := b.Fold(one.series)
+	if err != nil {
+		return err
+	}
+	first, _ := slices.BinarySearch(one.times, int64(q.Range().From()))
+	end, _ := slices.BinarySearch(one.times, int64(q.Range().To())+1)
+	for i := first - 1; i >= 0 && q.NeedsLead(); i-- {
+		if q.IsLead(one.values[i]) {
+			f.Lead(metric.Timestamp(one.times[i]), one.values[i])
+			break
+		}
+	}
+	if slices.ContainsFunc(one.values[end:], metric.IsFinite) {
+		f.Continue()
+	}
+	return add(f, one.times[first:end], one.values[first:end])
+}
+
+func addEach(f *aggregate.Fold, times []int64, values []float64) error {
+	for i, at := range times {
+		if err := f.Add(metric.Timestamp(at), values[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // fold computes the table of q from traces as nodes do: split by series, added in random ways, and merged.
 func fold(r *rapid.T, q aggregate.Query, all []trace) aggregate.Table {
 	builders := make([]*aggregate.Builder, rapid.IntRange(1, 3).Draw(r, "parts"))
@@ -55,20 +88,11 @@ func fold(r *rapid.T, q aggregate.Query, all []trace) aggregate.Table {
 		builders[i] = aggregate.NewBuilder(q)
 	}
 	for _, one := range all {
-		f, err := rapid.SampledFrom(builders).Draw(r, "part").Fold(one.series)
-		if err != nil {
-			r.Fatal(err)
+		add := (*aggregate.Fold).AddAll
+		if rapid.Bool().Draw(r, "one by one") {
+			add = addEach
 		}
-		if rapid.Bool().Draw(r, "all at once") {
-			err = f.AddAll(one.times, one.values)
-		} else {
-			for i := range one.times {
-				if err == nil {
-					err = f.Add(metric.Timestamp(one.times[i]), one.values[i])
-				}
-			}
-		}
-		if err != nil {
+		if err := one.foldInto(rapid.SampledFrom(builders).Draw(r, "part"), add); err != nil {
 			r.Fatal(err)
 		}
 	}
@@ -91,9 +115,9 @@ type naiveSample struct {
 	prev  *float64 // the value before it in the series
 }
 
-// naive computes fn of samples of one cell, in one pass over all of them; slopes are those of the series
-// that end in it.
-func naive(fn aggregate.Aggregation, cell []naiveSample, width float64) aggregate.Value {
+// naive computes fn of samples of one cell, in one pass over all of them. timeline_test.go has the aggregations that
+// depend on time.
+func naive(fn aggregate.Aggregation, cell []naiveSample) aggregate.Value {
 	v := aggregate.Value{Aggregation: fn}
 	if fn == aggregate.Count {
 		v.Number = float64(len(cell))
@@ -141,12 +165,6 @@ func naive(fn aggregate.Aggregation, cell []naiveSample, width float64) aggregat
 		v.Number, _ = delta.Float64()
 	case aggregate.Stddev:
 		v.Number = naiveDeviation(values)
-	case aggregate.Rate:
-		if width > 0 {
-			v.Number, _ = grown.Quo(grown, newBig(width)).Float64()
-			return v
-		}
-		v.Number = naiveRate(cell)
 	default:
 		v.Number = values[fn.Rank(uint64(len(values)))-1]
 	}
@@ -165,29 +183,6 @@ func naiveDeviation(values []float64) float64 {
 		squares.Add(squares, d.Mul(d, d))
 	}
 	out, _ := squares.Quo(squares, n).Sqrt(squares).Float64()
-	return out
-}
-
-// naiveRate adds up the rates of the series of a cell that is the whole range.
-func naiveRate(cell []naiveSample) float64 {
-	bySeries := map[string][]naiveSample{}
-	for _, s := range cell {
-		bySeries[s.key] = append(bySeries[s.key], s)
-	}
-	rate := newBig(0)
-	for _, list := range bySeries {
-		grown := newBig(0)
-		for i := 1; i < len(list); i++ {
-			grown.Add(grown, newBig(list[i].value))
-			if list[i].value >= list[i-1].value {
-				grown.Sub(grown, newBig(list[i-1].value))
-			}
-		}
-		if took := list[len(list)-1].at - list[0].at; took > 0 {
-			rate.Add(rate, grown.Quo(grown, newBig(float64(took)/1e6)))
-		}
-	}
-	out, _ := rate.Float64()
 	return out
 }
 
@@ -220,7 +215,7 @@ func sameNumber(fn aggregate.Aggregation, got, want, magnitude float64) bool {
 // rounded reports whether fn is computed; others are counts and recorded values.
 func rounded(fn aggregate.Aggregation) bool {
 	switch fn {
-	case aggregate.Sum, aggregate.Avg, aggregate.Increase, aggregate.Delta, aggregate.Rate, aggregate.Stddev:
+	case aggregate.Sum, aggregate.Avg, aggregate.Increase, aggregate.Delta, aggregate.Stddev:
 		return true
 	default:
 		return false
@@ -248,7 +243,7 @@ func execute(r *rapid.T, query aggregate.Request, all *[]trace, between func()) 
 
 var richer = []aggregate.Aggregation{
 	aggregate.Avg, aggregate.Min, aggregate.Max, aggregate.Sum, aggregate.Count, aggregate.First, aggregate.Last,
-	aggregate.Stddev, aggregate.Rate, aggregate.Increase, aggregate.Delta, p(50), p(95), p(99.9), p(1),
+	aggregate.Stddev, aggregate.Increase, aggregate.Delta, p(50), p(95), p(99.9), p(1),
 }
 
 func p(percent float64) aggregate.Aggregation {
@@ -310,7 +305,6 @@ func ranksByRounding(query aggregate.Request, all []trace) bool {
 func checkResult(r *rapid.T, query aggregate.Request, result aggregate.Result, all []trace) {
 	q := query.Query
 	cells := cellsOf(q, all)
-	width := float64(q.Window().Width()) / 1e6
 	wanted := naiveGroups(query, all)
 	if result.GroupCount != len(wanted) {
 		r.Fatalf("%d groups, want %v", result.GroupCount, wanted)
@@ -326,7 +320,7 @@ func checkResult(r *rapid.T, query aggregate.Request, result aggregate.Result, a
 			if !q.Window().IsZero() {
 				start = int64(a.Start)
 			}
-			checkValues(r, a.Values, cells[name][start], width, all)
+			checkValues(r, a.Values, cells[name][start], all)
 		}
 		if want := len(cells[name]); windows != want && (!q.Window().IsZero() || windows != 1) {
 			r.Fatalf("group %s has %d windows, want %d", name, windows, want)
@@ -346,7 +340,7 @@ func only(tb rapid.TB, result aggregate.Result) []aggregate.Value {
 	return r.Values
 }
 
-func checkValues(r *rapid.T, got []aggregate.Value, cell []naiveSample, width float64, all []trace) {
+func checkValues(r *rapid.T, got []aggregate.Value, cell []naiveSample, all []trace) {
 	magnitude := 0.0
 	for _, s := range cell {
 		magnitude += math.Abs(s.value)
@@ -357,12 +351,8 @@ func checkValues(r *rapid.T, got []aggregate.Value, cell []naiveSample, width fl
 		}
 	}
 	for _, v := range got {
-		want := naive(v.Aggregation, cell, width)
-		bound := magnitude
-		if v.Aggregation == aggregate.Rate {
-			bound *= 1e6 * float64(len(all)+1)
-		}
-		if v.Null != want.Null || !sameNumber(v.Aggregation, v.Number, want.Number, bound) {
+		want := naive(v.Aggregation, cell)
+		if v.Null != want.Null || !sameNumber(v.Aggregation, v.Number, want.Number, magnitude) {
 			r.Fatalf("%v = %v (null %v), want %v (null %v) of %v", v.Aggregation, v.Number, v.Null, want.Number,
 				want.Null, cell)
 		}
@@ -382,7 +372,7 @@ func naiveGroups(query aggregate.Request, all []trace) (names []string) {
 	slices.Sort(names)
 	if r := query.Ranking; r != nil {
 		value := func(name string) float64 {
-			v := naive(query.Aggregations[0], flat[name][0], 0)
+			v := naive(query.Aggregations[0], flat[name][0])
 			if r.Least {
 				return v.Number
 			}

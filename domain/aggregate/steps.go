@@ -31,7 +31,6 @@ type Steps struct {
 	Delta    Compensated // of the steps that end in the cell, unadjusted
 	// Slope sums, over the series whose last sample in the range lies in the cell, the increase over the whole range
 	// divided by the seconds between the first and last sample. A series with no time between them adds nothing.
-	// Merging the cells of all windows therefore gives the rate of the whole range.
 	Slope Compensated
 }
 
@@ -52,12 +51,12 @@ func (s *Steps) step(base, last float64, resets Compensated, grown *Compensated)
 	grown.add(resets.High, resets.Low)
 }
 
-// addSlope adds the slope of a series between its edges.
-func (s *Steps) addSlope(e Edge) {
-	if e.Last.At > e.First.At {
-		seconds := float64(e.Last.At-e.First.At) / float64(microsPerSecond)
-		s.Slope.add((e.Increase.High+e.Increase.Low)/seconds, 0)
+// slope returns the growth per second of a series between its edges, or 0 if they have the same time.
+func (e *Edge) slope() float64 {
+	if e.Last.At == e.First.At {
+		return 0
 	}
+	return (e.Increase.High + e.Increase.Low) / seconds(e.Last.At-e.First.At)
 }
 
 func increase(_ *Query, c *Cell, _ []Compensated) (float64, error) {
@@ -68,7 +67,8 @@ func delta(_ *Query, c *Cell, _ []Compensated) (float64, error) {
 	return c.Partial.more.Steps.Delta.Value()
 }
 
-func rate(q *Query, c *Cell, _ []Compensated) (float64, error) {
+// rateOfSteps is the rate without a timeline: the increase over the window's whole width, or the sum of the slopes.
+func rateOfSteps(q *Query, c *Cell, _ []Compensated) (float64, error) {
 	if q.window.IsZero() {
 		return c.Partial.more.Steps.Slope.Value()
 	}
@@ -76,5 +76,5 @@ func rate(q *Query, c *Cell, _ []Compensated) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return finite(grown / (float64(q.window.End(c.Start)-c.Start) / float64(microsPerSecond)))
+	return finite(grown / seconds(q.window.End(c.Start)-c.Start))
 }

@@ -17,6 +17,10 @@ type Cell struct {
 type Group struct {
 	Tags  []string // values of the query's GroupBy keys, in that order
 	Cells []Cell
+	// Timeline is set if the query HasTimeline. Only a query that HasHolds has groups without cells.
+	Timeline *Timeline
+	// Holds is set only by a Search, which joins the groups of its queries: it is the Timeline of the one that HasHolds.
+	Holds *Timeline
 }
 
 // Table is the mergeable result of a Query. Groups are ascending by Tags. SeriesKnown reports whether the metric has at
@@ -40,7 +44,10 @@ type Builder struct {
 	slabs  slabs
 	key    []byte // scratch of GroupOf
 
-	unlisted *groupBuilder // takes the samples of all groups that a narrowing lacks, and is not in the table
+	timeCells      int
+	newestTimeline *Timeline
+
+	unlisted *groupBuilder // takes the samples of all groups that the query does not want, and is not in the table
 
 	fold           Fold        // the one in progress
 	lastGroup      GroupHandle // group of the last fold; without grouping there is only this one
@@ -65,6 +72,10 @@ type slabs struct {
 	pieces slab[[]Cell]
 	cells  slab[Cell]
 	extras extraSlabs
+
+	timelines slab[Timeline]
+	timeCells slab[TimeCell]
+	margins   slab[Margin]
 }
 
 // NewBuilder returns an empty builder for the table of q.
@@ -129,6 +140,13 @@ func (b *Builder) hold(n int) error {
 	return b.charge(int64(n) * heldBytes)
 }
 
+// fail keeps the first error, if err is one, for the next call that can return it.
+func (b *Builder) fail(err error) {
+	if b.err == nil {
+		b.err = err
+	}
+}
+
 // MarkKnown records that the metric has a series.
 func (b *Builder) MarkKnown() { b.known = true }
 
@@ -145,7 +163,18 @@ func (b *Builder) Group(tags []string) (GroupHandle, error) {
 	if g, ok := b.groups[key]; ok {
 		return GroupHandle{b: b, g: g}, nil
 	}
+	if b.query.omits(key) {
+		return b.unlistedGroup(key), nil
+	}
 	return b.add(key, tags)
+}
+
+// unlistedGroup returns the handle for a group that the table omits.
+func (b *Builder) unlistedGroup(key string) GroupHandle {
+	if b.unlisted == nil {
+		b.unlisted = &groupBuilder{key: key}
+	}
+	return GroupHandle{b: b, g: b.unlisted}
 }
 
 // GroupOf returns the handle of the group that a series with these tags belongs to. It allocates only for new groups.
@@ -161,11 +190,9 @@ func (b *Builder) GroupOf(series metric.Tags) (GroupHandle, error) {
 	if g, ok := b.groups[string(b.key)]; ok {
 		return GroupHandle{b: b, g: g}, nil
 	}
-	if n := b.query.narrowing; !n.IsZero() && n.groups[string(b.key)] == nil {
-		if b.unlisted == nil {
-			b.unlisted = &groupBuilder{key: string(b.key)}
-		}
-		return GroupHandle{b: b, g: b.unlisted}, nil
+	n := b.query.narrowing
+	if (!n.IsZero() && n.groups[string(b.key)] == nil) || b.query.omits(string(b.key)) {
+		return b.unlistedGroup(string(b.key)), nil
 	}
 	tags := b.slabs.tags.alloc(len(b.query.groupBy))
 	for _, key := range b.query.groupBy {
@@ -246,8 +273,16 @@ func (b *Builder) Merge(t Table) error {
 				return err
 			}
 		}
+		if h.g == b.unlisted {
+			continue
+		}
 		if err := b.takeCells(h, g.Cells); err != nil {
 			return err
+		}
+		if g.Timeline != nil {
+			if err := b.takeTimeline(h.g, g.Timeline); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -312,10 +347,13 @@ func (b *Builder) Table() Table {
 	t.Edges = b.edges
 	for _, g := range b.order {
 		cells := g.table()
-		if len(cells) == 0 {
+		if len(cells) == 0 && g.timeline.isEmpty() {
 			continue
 		}
-		t.Groups = append(t.Groups, Group{Tags: g.tags, Cells: cells})
+		if g.timeline != nil {
+			g.timeline.sort()
+		}
+		t.Groups = append(t.Groups, Group{Tags: g.tags, Cells: cells, Timeline: g.timeline})
 	}
 	return t
 }

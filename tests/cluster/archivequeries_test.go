@@ -96,7 +96,8 @@ func (m queryMaker) aggregation() string {
 	}
 	return parameters("window", window, "timezone", zone, "fill", fill, "group_by", group, "top", top,
 		"where", m.oneOf("", "", "value>40"),
-		"agg", m.oneOf("sum,avg,min,max,count", "first,last,stddev", "increase,rate,delta", "p50,p99,count"))
+		"agg", m.oneOf("sum,avg,min,max,count", "first,last,stddev", "increase,rate,delta", "p50,p99,count",
+			"integral,duration"))
 }
 
 func (m queryMaker) promQL(name string) string {

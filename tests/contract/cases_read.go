@@ -369,6 +369,7 @@ func testLeads(t env) {
 			} {
 				spec.Metric, spec.Range = often.Name(), rangeOf(t, from, 99*day)
 				s.checkResult(spec, functionsOf(t, "rate,increase,delta,first"), samples, 0)
+				s.checkResult(spec, functionsOf(t, "integral,duration"), samples, 0)
 			}
 		}
 	}

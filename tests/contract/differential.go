@@ -2,6 +2,7 @@ package contract
 
 import (
 	"math"
+	"strings"
 
 	"pgregory.net/rapid"
 
@@ -371,7 +372,11 @@ func (d *differential) execAny(r *rapid.T) {
 	}
 	functions := rapid.SampledFrom([]string{
 		"first,last", "stddev,avg", "rate,increase,delta", "p50,p99", "last,rate,stddev,p10", "min,max,count,sum",
+		"integral,duration", "duration,rate,count",
 	}).Draw(r, "functions")
+	if strings.Contains(functions, "duration") && !spec.Window.IsZero() && spec.Range == (aggregate.TimeRange{}) {
+		spec.Range = anyRange(r) // Values would hold in more windows than a result may have.
+	}
 	d.checkResult(spec, functionsOf(r, functions), samples, ids...)
 }
 

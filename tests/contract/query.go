@@ -40,8 +40,9 @@ func (s *subject) checkResult(
 ) {
 	s.Helper()
 	q := s.query(spec)
-	result := s.exec(aggregate.Request{Query: q, Aggregations: functions}, shards...)
-	cells := naive(q, samples)
+	request := aggregate.Request{Query: q, Aggregations: functions, Now: metric.TimestampMax}
+	result := s.exec(request, shards...)
+	cells, timed := naive(q, samples), newTimed(request, samples)
 	for r := result.Read(); r.NextGroup(); {
 		values := make([]string, len(r.Tags))
 		for i, tag := range r.Tags {
@@ -53,10 +54,13 @@ func (s *subject) checkResult(
 			if !q.Window().IsZero() {
 				key.start = r.Start
 			}
-			s.compareValues(q, key, r.Values, cells)
+			s.compareValues(key, timed.compare(s, group, r), cells)
 		}
 	}
-	if len(cells) > 0 {
+	timed.compareTotal(s)
+	// A window whose only sample has no time to hold in has no time-weighted result.
+	ofSamples := func(f aggregate.Aggregation) bool { return !f.IsTimeWeighted() }
+	if len(cells) > 0 && slices.ContainsFunc(functions, ofSamples) {
 		s.Fatalf("%d cells are missing: %v", len(cells), cells)
 	}
 }
@@ -66,7 +70,6 @@ type naiveCell struct {
 	samples         []sample // by time, then series key, then log order
 	increase, delta float64
 	steps           float64 // Σ of the magnitudes at the steps' ends
-	slope, slopes   float64 // of the whole range, and what its error may be measured by
 }
 
 // naive returns the samples of a query by cell, in the simplest way.
@@ -86,7 +89,6 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 			before++
 		}
 		own = own[max(0, before-1):] // with the sample from which the first step leads into the range
-		grown, size := 0.0, 0.0
 		for i, s := range own {
 			if metric.Timestamp(s.at) < q.Range().From() {
 				continue
@@ -106,12 +108,6 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 					step = s.value
 				}
 				c.increase += step
-				grown += step
-				size += math.Abs(s.value) + math.Abs(own[i-1].value)
-			}
-			if span := s.at - own[0].at; i == len(own)-1 && span > 0 {
-				c.slope += grown / (float64(span) / 1e6)
-				c.slopes += size / (float64(span) / 1e6)
 			}
 		}
 	}
@@ -124,9 +120,7 @@ func naive(q aggregate.Query, samples []sample) map[cellKey]*naiveCell {
 }
 
 // compareValues compares the values of one cell and removes it.
-func (s *subject) compareValues(
-	q aggregate.Query, key cellKey, values []aggregate.Value, cells map[cellKey]*naiveCell,
-) {
+func (s *subject) compareValues(key cellKey, values []aggregate.Value, cells map[cellKey]*naiveCell) {
 	s.Helper()
 	c := cells[key]
 	delete(cells, key)
@@ -137,7 +131,7 @@ func (s *subject) compareValues(
 			}
 			continue
 		}
-		want, tolerance := c.value(q, key.start, v.Aggregation)
+		want, tolerance := c.value(v.Aggregation)
 		if v.Null || math.Abs(v.Number-want) > tolerance {
 			s.Fatalf("cell %q %d: %v=%v (null %v), want %v within %v", key.group, key.start, v.Aggregation, v.Number,
 				v.Null, want, tolerance)
@@ -146,9 +140,7 @@ func (s *subject) compareValues(
 }
 
 // value returns the value of f for the cell, and the allowed error.
-func (c *naiveCell) value(
-	q aggregate.Query, start metric.Timestamp, f aggregate.Aggregation,
-) (want, tolerance float64) {
+func (c *naiveCell) value(f aggregate.Aggregation) (want, tolerance float64) {
 	values := make([]float64, len(c.samples))
 	sum, magnitude := newBig(0), newBig(0)
 	for i, s := range c.samples {
@@ -176,12 +168,6 @@ func (c *naiveCell) value(
 		return c.increase, 1e-13 * c.steps
 	case aggregate.Delta:
 		return c.delta, 1e-13 * c.steps
-	case aggregate.Rate:
-		if q.Window().IsZero() {
-			return c.slope, 1e-13 * c.slopes
-		}
-		width := float64(q.Window().End(start)-start) / 1e6
-		return c.increase / width, 1e-13 * c.steps / width
 	case aggregate.Min:
 		return slices.Min(values), 0
 	case aggregate.Max:

@@ -73,6 +73,29 @@ func aggregating(reader oracle.Reader) func(*world) error {
 	}
 }
 
+// readOverTime compares a rate or a time-weighted value. Its range has ended, so the result does not depend on now.
+func (w *world) readOverTime() error {
+	q := w.query([]oracle.Kind{oracle.Counter, oracle.Gauge})
+	q.Function = "rate"
+	if q.Kind == oracle.Gauge {
+		q.Function = pick(w, "integral", "duration")
+	}
+	if ended := w.daysAgo(1); q.Until.After(ended) {
+		q.Until = ended
+	}
+	if len(w.samples[q.Kind]) == 0 || !q.From.Before(q.Until) {
+		return errSkip
+	}
+	w.notef("as %s, until %s", q.Function, stamp(q.Until))
+	return w.read(archived, func(ctx context.Context, c *node.Client) error {
+		got, err := oracle.Aggregate(ctx, c, q)
+		if differences := w.samples.DifferencesOverTime(q, got); err == nil && differences != nil {
+			return fmt.Errorf("%s of %s: %s", q.Function, q.Kind, strings.Join(differences, "; "))
+		}
+		return err
+	})
+}
+
 func (w *world) readPostgres() error {
 	return aggregating(func(ctx context.Context, c *node.Client, q oracle.Query) (oracle.Result, error) {
 		n := w.Nodes[slices.IndexFunc(w.Nodes, func(n *fleet.Node) bool { return n.Client == c })]

@@ -152,6 +152,7 @@ var faults = []row{
 
 var readers = []row{
 	{name: "read-aggregate", weight: 8, do: aggregating(oracle.Aggregate)},
+	{name: "read-over-time", weight: 3, do: (*world).readOverTime},
 	{name: "read-promql", weight: 8, do: aggregating(oracle.PromQL)},
 	{name: "read-sql-url", weight: 0.5, do: aggregating(oracle.SQLByURL)},
 	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},

@@ -663,6 +663,8 @@ type Query struct {
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
 	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"` // always set: without it, release b49fa00 allows only 10,000 groups
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
+	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // with aggregate.DetailHolds
+	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                            // for each of the only groups, one value for each group_by tag; older nodes ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -781,6 +783,81 @@ func (x *Query) GetCalendar() *Calendar {
 	return nil
 }
 
+func (x *Query) GetHold() *Hold {
+	if x != nil {
+		return x.Hold
+	}
+	return nil
+}
+
+func (x *Query) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// Hold is aggregate.Hold.
+type Hold struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Limit           int64                  `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	Now             int64                  `protobuf:"zigzag64,2,opt,name=now,proto3" json:"now,omitempty"`
+	EndsWithSamples bool                   `protobuf:"varint,3,opt,name=ends_with_samples,json=endsWithSamples,proto3" json:"ends_with_samples,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Hold) Reset() {
+	*x = Hold{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hold) ProtoMessage() {}
+
+func (x *Hold) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hold.ProtoReflect.Descriptor instead.
+func (*Hold) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Hold) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Hold) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
+func (x *Hold) GetEndsWithSamples() bool {
+	if x != nil {
+		return x.EndsWithSamples
+	}
+	return false
+}
+
 // Calendar describes windows in a time zone, by a fixed span or by months.
 type Calendar struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -794,7 +871,7 @@ type Calendar struct {
 
 func (x *Calendar) Reset() {
 	*x = Calendar{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -806,7 +883,7 @@ func (x *Calendar) String() string {
 func (*Calendar) ProtoMessage() {}
 
 func (x *Calendar) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -819,7 +896,7 @@ func (x *Calendar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calendar.ProtoReflect.Descriptor instead.
 func (*Calendar) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Calendar) GetSpan() int64 {
@@ -868,7 +945,7 @@ type Narrowing struct {
 
 func (x *Narrowing) Reset() {
 	*x = Narrowing{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -880,7 +957,7 @@ func (x *Narrowing) String() string {
 func (*Narrowing) ProtoMessage() {}
 
 func (x *Narrowing) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -893,7 +970,7 @@ func (x *Narrowing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Narrowing.ProtoReflect.Descriptor instead.
 func (*Narrowing) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Narrowing) GetTags() []string {
@@ -969,7 +1046,7 @@ type PartialsRequest struct {
 
 func (x *PartialsRequest) Reset() {
 	*x = PartialsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -981,7 +1058,7 @@ func (x *PartialsRequest) String() string {
 func (*PartialsRequest) ProtoMessage() {}
 
 func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -994,7 +1071,7 @@ func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsRequest.ProtoReflect.Descriptor instead.
 func (*PartialsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PartialsRequest) GetRead() *Read {
@@ -1020,7 +1097,7 @@ type PartialsResponse struct {
 
 func (x *PartialsResponse) Reset() {
 	*x = PartialsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1032,7 +1109,7 @@ func (x *PartialsResponse) String() string {
 func (*PartialsResponse) ProtoMessage() {}
 
 func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1045,7 +1122,7 @@ func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsResponse.ProtoReflect.Descriptor instead.
 func (*PartialsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PartialsResponse) GetTable() *Table {
@@ -1071,13 +1148,14 @@ type Table struct {
 	Details       *Details               `protobuf:"bytes,11,opt,name=details,proto3" json:"details,omitempty"`                             // only if the query needs details
 	SamplesRead   uint64                 `protobuf:"varint,12,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"` // raw samples, excluding those read through rollups
 	Edges         []*Edge                `protobuf:"bytes,13,rep,name=edges,proto3" json:"edges,omitempty"`                                 // since format level 4
+	Timelines     *Timelines             `protobuf:"bytes,14,opt,name=timelines,proto3" json:"timelines,omitempty"`                         // only if the query has them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1089,7 +1167,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1102,7 +1180,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Table) GetSeriesKnown() bool {
@@ -1196,23 +1274,152 @@ func (x *Table) GetEdges() []*Edge {
 	return nil
 }
 
-// Edge is aggregate.Edge.
-type Edge struct {
+func (x *Table) GetTimelines() *Timelines {
+	if x != nil {
+		return x.Timelines
+	}
+	return nil
+}
+
+// Timelines holds an aggregate.Timeline for each group, as columns.
+type Timelines struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	SeriesKey     string                 `protobuf:"bytes,1,opt,name=series_key,json=seriesKey,proto3" json:"series_key,omitempty"`
-	FirstTime     int64                  `protobuf:"zigzag64,2,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
-	FirstValue    float64                `protobuf:"fixed64,3,opt,name=first_value,json=firstValue,proto3" json:"first_value,omitempty"`
-	LastTime      int64                  `protobuf:"zigzag64,4,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	LastValue     float64                `protobuf:"fixed64,5,opt,name=last_value,json=lastValue,proto3" json:"last_value,omitempty"`
-	Increase      float64                `protobuf:"fixed64,6,opt,name=increase,proto3" json:"increase,omitempty"`
-	Compensation  float64                `protobuf:"fixed64,7,opt,name=compensation,proto3" json:"compensation,omitempty"`
+	Cells         []uint32               `protobuf:"varint,1,rep,packed,name=cells,proto3" json:"cells,omitempty"`       // per group: the number of cells
+	Margins       []uint32               `protobuf:"varint,2,rep,packed,name=margins,proto3" json:"margins,omitempty"`   // per group: the number of margins
+	Samples       []int64                `protobuf:"zigzag64,3,rep,packed,name=samples,proto3" json:"samples,omitempty"` // per group: the times of the first and the last
+	Series        []uint64               `protobuf:"varint,4,rep,packed,name=series,proto3" json:"series,omitempty"`
+	Held          []float64              `protobuf:"fixed64,5,rep,packed,name=held,proto3" json:"held,omitempty"`                                   // per group: a sum with its compensation
+	Starts        []int64                `protobuf:"zigzag64,6,rep,packed,name=starts,proto3" json:"starts,omitempty"`                              // per cell
+	Sums          []float64              `protobuf:"fixed64,7,rep,packed,name=sums,proto3" json:"sums,omitempty"`                                   // per cell: area, time, deltas and the change of the value, each with its compensation
+	Counts        []int64                `protobuf:"zigzag64,8,rep,packed,name=counts,proto3" json:"counts,omitempty"`                              // per cell: the changes of passing and of all series
+	MarginTimes   []int64                `protobuf:"zigzag64,9,rep,packed,name=margin_times,json=marginTimes,proto3" json:"margin_times,omitempty"` // per margin: its time, and the distance to its reach
+	MarginValues  []float64              `protobuf:"fixed64,10,rep,packed,name=margin_values,json=marginValues,proto3" json:"margin_values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *Timelines) Reset() {
+	*x = Timelines{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Timelines) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Timelines) ProtoMessage() {}
+
+func (x *Timelines) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Timelines.ProtoReflect.Descriptor instead.
+func (*Timelines) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Timelines) GetCells() []uint32 {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
+func (x *Timelines) GetMargins() []uint32 {
+	if x != nil {
+		return x.Margins
+	}
+	return nil
+}
+
+func (x *Timelines) GetSamples() []int64 {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+func (x *Timelines) GetSeries() []uint64 {
+	if x != nil {
+		return x.Series
+	}
+	return nil
+}
+
+func (x *Timelines) GetHeld() []float64 {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
+func (x *Timelines) GetStarts() []int64 {
+	if x != nil {
+		return x.Starts
+	}
+	return nil
+}
+
+func (x *Timelines) GetSums() []float64 {
+	if x != nil {
+		return x.Sums
+	}
+	return nil
+}
+
+func (x *Timelines) GetCounts() []int64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Timelines) GetMarginTimes() []int64 {
+	if x != nil {
+		return x.MarginTimes
+	}
+	return nil
+}
+
+func (x *Timelines) GetMarginValues() []float64 {
+	if x != nil {
+		return x.MarginValues
+	}
+	return nil
+}
+
+// Edge is aggregate.Edge.
+type Edge struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	SeriesKey       string                 `protobuf:"bytes,1,opt,name=series_key,json=seriesKey,proto3" json:"series_key,omitempty"`
+	FirstTime       int64                  `protobuf:"zigzag64,2,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
+	FirstValue      float64                `protobuf:"fixed64,3,opt,name=first_value,json=firstValue,proto3" json:"first_value,omitempty"`
+	LastTime        int64                  `protobuf:"zigzag64,4,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	LastValue       float64                `protobuf:"fixed64,5,opt,name=last_value,json=lastValue,proto3" json:"last_value,omitempty"`
+	Increase        float64                `protobuf:"fixed64,6,opt,name=increase,proto3" json:"increase,omitempty"`
+	Compensation    float64                `protobuf:"fixed64,7,opt,name=compensation,proto3" json:"compensation,omitempty"`
+	FirstStepMicros int64                  `protobuf:"varint,8,opt,name=first_step_micros,json=firstStepMicros,proto3" json:"first_step_micros,omitempty"`
+	FirstStepGrowth float64                `protobuf:"fixed64,9,opt,name=first_step_growth,json=firstStepGrowth,proto3" json:"first_step_growth,omitempty"`
+	LastStepMicros  int64                  `protobuf:"varint,10,opt,name=last_step_micros,json=lastStepMicros,proto3" json:"last_step_micros,omitempty"`
+	LastStepGrowth  float64                `protobuf:"fixed64,11,opt,name=last_step_growth,json=lastStepGrowth,proto3" json:"last_step_growth,omitempty"`
+	Holding         *Holding               `protobuf:"bytes,12,opt,name=holding,proto3" json:"holding,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1431,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1444,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Edge) GetSeriesKey() string {
@@ -1289,6 +1496,126 @@ func (x *Edge) GetCompensation() float64 {
 	return 0
 }
 
+func (x *Edge) GetFirstStepMicros() int64 {
+	if x != nil {
+		return x.FirstStepMicros
+	}
+	return 0
+}
+
+func (x *Edge) GetFirstStepGrowth() float64 {
+	if x != nil {
+		return x.FirstStepGrowth
+	}
+	return 0
+}
+
+func (x *Edge) GetLastStepMicros() int64 {
+	if x != nil {
+		return x.LastStepMicros
+	}
+	return 0
+}
+
+func (x *Edge) GetLastStepGrowth() float64 {
+	if x != nil {
+		return x.LastStepGrowth
+	}
+	return 0
+}
+
+func (x *Edge) GetHolding() *Holding {
+	if x != nil {
+		return x.Holding
+	}
+	return nil
+}
+
+// Holding is aggregate.Holding.
+type Holding struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Begin         int64                  `protobuf:"zigzag64,1,opt,name=begin,proto3" json:"begin,omitempty"`
+	HasValue      bool                   `protobuf:"varint,2,opt,name=has_value,json=hasValue,proto3" json:"has_value,omitempty"`
+	LastTime      int64                  `protobuf:"zigzag64,3,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	LastValue     float64                `protobuf:"fixed64,4,opt,name=last_value,json=lastValue,proto3" json:"last_value,omitempty"`
+	Stale         int64                  `protobuf:"zigzag64,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	Continues     bool                   `protobuf:"varint,6,opt,name=continues,proto3" json:"continues,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Holding) Reset() {
+	*x = Holding{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Holding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Holding) ProtoMessage() {}
+
+func (x *Holding) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Holding.ProtoReflect.Descriptor instead.
+func (*Holding) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Holding) GetBegin() int64 {
+	if x != nil {
+		return x.Begin
+	}
+	return 0
+}
+
+func (x *Holding) GetHasValue() bool {
+	if x != nil {
+		return x.HasValue
+	}
+	return false
+}
+
+func (x *Holding) GetLastTime() int64 {
+	if x != nil {
+		return x.LastTime
+	}
+	return 0
+}
+
+func (x *Holding) GetLastValue() float64 {
+	if x != nil {
+		return x.LastValue
+	}
+	return 0
+}
+
+func (x *Holding) GetStale() int64 {
+	if x != nil {
+		return x.Stale
+	}
+	return 0
+}
+
+func (x *Holding) GetContinues() bool {
+	if x != nil {
+		return x.Continues
+	}
+	return false
+}
+
 // Details holds the optional parts of cells as columns. Each is present only if the query needs it.
 type Details struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1312,7 +1639,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1651,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1664,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Details) GetEndTimes() []int64 {
@@ -1458,7 +1785,7 @@ type Selector struct {
 
 func (x *Selector) Reset() {
 	*x = Selector{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1797,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1810,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Selector) GetMetric() string {
@@ -1574,7 +1901,7 @@ type SamplesRequest struct {
 
 func (x *SamplesRequest) Reset() {
 	*x = SamplesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +1913,7 @@ func (x *SamplesRequest) String() string {
 func (*SamplesRequest) ProtoMessage() {}
 
 func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +1926,7 @@ func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesRequest.ProtoReflect.Descriptor instead.
 func (*SamplesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SamplesRequest) GetRead() *Read {
@@ -1637,7 +1964,7 @@ type PlanPageRequest struct {
 
 func (x *PlanPageRequest) Reset() {
 	*x = PlanPageRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1649,7 +1976,7 @@ func (x *PlanPageRequest) String() string {
 func (*PlanPageRequest) ProtoMessage() {}
 
 func (x *PlanPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1662,7 +1989,7 @@ func (x *PlanPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanPageRequest.ProtoReflect.Descriptor instead.
 func (*PlanPageRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PlanPageRequest) GetRead() *Read {
@@ -1711,7 +2038,7 @@ type PlanPageResponse struct {
 
 func (x *PlanPageResponse) Reset() {
 	*x = PlanPageResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +2050,7 @@ func (x *PlanPageResponse) String() string {
 func (*PlanPageResponse) ProtoMessage() {}
 
 func (x *PlanPageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +2063,7 @@ func (x *PlanPageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanPageResponse.ProtoReflect.Descriptor instead.
 func (*PlanPageResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PlanPageResponse) GetEnd() int64 {
@@ -1763,7 +2090,7 @@ type SamplesResponse struct {
 
 func (x *SamplesResponse) Reset() {
 	*x = SamplesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1775,7 +2102,7 @@ func (x *SamplesResponse) String() string {
 func (*SamplesResponse) ProtoMessage() {}
 
 func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1788,7 +2115,7 @@ func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesResponse.ProtoReflect.Descriptor instead.
 func (*SamplesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SamplesResponse) GetSeries() []*SampleSeries {
@@ -1812,7 +2139,7 @@ type SampleSeries struct {
 
 func (x *SampleSeries) Reset() {
 	*x = SampleSeries{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +2151,7 @@ func (x *SampleSeries) String() string {
 func (*SampleSeries) ProtoMessage() {}
 
 func (x *SampleSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2164,7 @@ func (x *SampleSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleSeries.ProtoReflect.Descriptor instead.
 func (*SampleSeries) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SampleSeries) GetSelector() uint32 {
@@ -1894,7 +2221,7 @@ type SampleColumn struct {
 
 func (x *SampleColumn) Reset() {
 	*x = SampleColumn{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2233,7 @@ func (x *SampleColumn) String() string {
 func (*SampleColumn) ProtoMessage() {}
 
 func (x *SampleColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2246,7 @@ func (x *SampleColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleColumn.ProtoReflect.Descriptor instead.
 func (*SampleColumn) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SampleColumn) GetFirst() int64 {
@@ -1962,7 +2289,7 @@ type SweepRequest struct {
 
 func (x *SweepRequest) Reset() {
 	*x = SweepRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2301,7 @@ func (x *SweepRequest) String() string {
 func (*SweepRequest) ProtoMessage() {}
 
 func (x *SweepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2314,7 @@ func (x *SweepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRequest.ProtoReflect.Descriptor instead.
 func (*SweepRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SweepRequest) GetRead() *Read {
@@ -2035,7 +2362,7 @@ type SweepPart struct {
 
 func (x *SweepPart) Reset() {
 	*x = SweepPart{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2374,7 @@ func (x *SweepPart) String() string {
 func (*SweepPart) ProtoMessage() {}
 
 func (x *SweepPart) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2387,7 @@ func (x *SweepPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepPart.ProtoReflect.Descriptor instead.
 func (*SweepPart) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SweepPart) GetMetric() string {
@@ -2135,7 +2462,7 @@ type SweepResponse struct {
 
 func (x *SweepResponse) Reset() {
 	*x = SweepResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2147,7 +2474,7 @@ func (x *SweepResponse) String() string {
 func (*SweepResponse) ProtoMessage() {}
 
 func (x *SweepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2160,7 +2487,7 @@ func (x *SweepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepResponse.ProtoReflect.Descriptor instead.
 func (*SweepResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SweepResponse) GetTables() []*SweepTable {
@@ -2184,7 +2511,7 @@ type SweepTable struct {
 
 func (x *SweepTable) Reset() {
 	*x = SweepTable{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2196,7 +2523,7 @@ func (x *SweepTable) String() string {
 func (*SweepTable) ProtoMessage() {}
 
 func (x *SweepTable) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2209,7 +2536,7 @@ func (x *SweepTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepTable.ProtoReflect.Descriptor instead.
 func (*SweepTable) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SweepTable) GetRefused() bool {
@@ -2266,7 +2593,7 @@ type SweepGroup struct {
 
 func (x *SweepGroup) Reset() {
 	*x = SweepGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2605,7 @@ func (x *SweepGroup) String() string {
 func (*SweepGroup) ProtoMessage() {}
 
 func (x *SweepGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2618,7 @@ func (x *SweepGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepGroup.ProtoReflect.Descriptor instead.
 func (*SweepGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SweepGroup) GetTags() []string {
@@ -2328,7 +2655,7 @@ type ListSeriesRequest struct {
 
 func (x *ListSeriesRequest) Reset() {
 	*x = ListSeriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2667,7 @@ func (x *ListSeriesRequest) String() string {
 func (*ListSeriesRequest) ProtoMessage() {}
 
 func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2680,7 @@ func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesRequest.ProtoReflect.Descriptor instead.
 func (*ListSeriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListSeriesRequest) GetRead() *Read {
@@ -2449,7 +2776,7 @@ type ListSeriesResponse struct {
 
 func (x *ListSeriesResponse) Reset() {
 	*x = ListSeriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2788,7 @@ func (x *ListSeriesResponse) String() string {
 func (*ListSeriesResponse) ProtoMessage() {}
 
 func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2801,7 @@ func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesResponse.ProtoReflect.Descriptor instead.
 func (*ListSeriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListSeriesResponse) GetItems() []string {
@@ -2495,7 +2822,7 @@ type LatestRequest struct {
 
 func (x *LatestRequest) Reset() {
 	*x = LatestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2507,7 +2834,7 @@ func (x *LatestRequest) String() string {
 func (*LatestRequest) ProtoMessage() {}
 
 func (x *LatestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2520,7 +2847,7 @@ func (x *LatestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestRequest.ProtoReflect.Descriptor instead.
 func (*LatestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LatestRequest) GetRead() *Read {
@@ -2553,7 +2880,7 @@ type LatestResponse struct {
 
 func (x *LatestResponse) Reset() {
 	*x = LatestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2892,7 @@ func (x *LatestResponse) String() string {
 func (*LatestResponse) ProtoMessage() {}
 
 func (x *LatestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2905,7 @@ func (x *LatestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestResponse.ProtoReflect.Descriptor instead.
 func (*LatestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LatestResponse) GetSample() *Sample {
@@ -2599,7 +2926,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2938,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2951,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Sample) GetSeriesKey() string {
@@ -2664,7 +2991,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2676,7 +3003,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2689,7 +3016,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -2775,7 +3102,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2787,7 +3114,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2800,7 +3127,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReportRequest) GetNode() string {
@@ -2950,7 +3277,7 @@ type Upkeep struct {
 
 func (x *Upkeep) Reset() {
 	*x = Upkeep{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3289,7 @@ func (x *Upkeep) String() string {
 func (*Upkeep) ProtoMessage() {}
 
 func (x *Upkeep) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3302,7 @@ func (x *Upkeep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upkeep.ProtoReflect.Descriptor instead.
 func (*Upkeep) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Upkeep) GetSealedFiles() int64 {
@@ -3025,7 +3352,7 @@ type Relocation struct {
 
 func (x *Relocation) Reset() {
 	*x = Relocation{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3037,7 +3364,7 @@ func (x *Relocation) String() string {
 func (*Relocation) ProtoMessage() {}
 
 func (x *Relocation) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3050,7 +3377,7 @@ func (x *Relocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relocation.ProtoReflect.Descriptor instead.
 func (*Relocation) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Relocation) GetNode() string {
@@ -3085,7 +3412,7 @@ type CorruptReplica struct {
 
 func (x *CorruptReplica) Reset() {
 	*x = CorruptReplica{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3097,7 +3424,7 @@ func (x *CorruptReplica) String() string {
 func (*CorruptReplica) ProtoMessage() {}
 
 func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3110,7 +3437,7 @@ func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorruptReplica.ProtoReflect.Descriptor instead.
 func (*CorruptReplica) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CorruptReplica) GetMeta() bool {
@@ -3145,7 +3472,7 @@ type SettledGroup struct {
 
 func (x *SettledGroup) Reset() {
 	*x = SettledGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3484,7 @@ func (x *SettledGroup) String() string {
 func (*SettledGroup) ProtoMessage() {}
 
 func (x *SettledGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3497,7 @@ func (x *SettledGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettledGroup.ProtoReflect.Descriptor instead.
 func (*SettledGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SettledGroup) GetMeta() bool {
@@ -3209,7 +3536,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3548,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3561,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ReportResponse) GetState() []byte {
@@ -3295,7 +3622,7 @@ type ProposeMetaRequest struct {
 
 func (x *ProposeMetaRequest) Reset() {
 	*x = ProposeMetaRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3634,7 @@ func (x *ProposeMetaRequest) String() string {
 func (*ProposeMetaRequest) ProtoMessage() {}
 
 func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3647,7 @@ func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaRequest.ProtoReflect.Descriptor instead.
 func (*ProposeMetaRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ProposeMetaRequest) GetCommand() []byte {
@@ -3339,7 +3666,7 @@ type ProposeMetaResponse struct {
 
 func (x *ProposeMetaResponse) Reset() {
 	*x = ProposeMetaResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3351,7 +3678,7 @@ func (x *ProposeMetaResponse) String() string {
 func (*ProposeMetaResponse) ProtoMessage() {}
 
 func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3364,7 +3691,7 @@ func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaResponse.ProtoReflect.Descriptor instead.
 func (*ProposeMetaResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ProposeMetaResponse) GetOutcome() []byte {
@@ -3382,7 +3709,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3721,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3734,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
 }
 
 type ReportsResponse struct {
@@ -3419,7 +3746,7 @@ type ReportsResponse struct {
 
 func (x *ReportsResponse) Reset() {
 	*x = ReportsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3431,7 +3758,7 @@ func (x *ReportsResponse) String() string {
 func (*ReportsResponse) ProtoMessage() {}
 
 func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3444,7 +3771,7 @@ func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsResponse.ProtoReflect.Descriptor instead.
 func (*ReportsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReportsResponse) GetReports() []*HeardReport {
@@ -3473,7 +3800,7 @@ type HeardReport struct {
 
 func (x *HeardReport) Reset() {
 	*x = HeardReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3485,7 +3812,7 @@ func (x *HeardReport) String() string {
 func (*HeardReport) ProtoMessage() {}
 
 func (x *HeardReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3498,7 +3825,7 @@ func (x *HeardReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReport.ProtoReflect.Descriptor instead.
 func (*HeardReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *HeardReport) GetNode() string {
@@ -3586,7 +3913,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3598,7 +3925,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3611,7 +3938,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
 }
 
 type ShardsResponse struct {
@@ -3623,7 +3950,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3962,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3975,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ShardsResponse) GetShards() []*ShardStatus {
@@ -3666,7 +3993,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +4005,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +4018,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
 }
 
 type FlushResponse struct {
@@ -3702,7 +4029,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3714,7 +4041,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3727,7 +4054,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
 }
 
 type DigestRequest struct {
@@ -3741,7 +4068,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3753,7 +4080,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3766,7 +4093,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DigestRequest) GetShard() uint32 {
@@ -3802,7 +4129,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +4141,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +4154,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DigestResponse) GetIndex() uint64 {
@@ -3868,7 +4195,7 @@ type DayDigest struct {
 
 func (x *DayDigest) Reset() {
 	*x = DayDigest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3880,7 +4207,7 @@ func (x *DayDigest) String() string {
 func (*DayDigest) ProtoMessage() {}
 
 func (x *DayDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3893,7 +4220,7 @@ func (x *DayDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayDigest.ProtoReflect.Descriptor instead.
 func (*DayDigest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DayDigest) GetDay() int64 {
@@ -3918,7 +4245,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4257,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4270,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
 }
 
 type QueriesResponse struct {
@@ -3957,7 +4284,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4296,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4309,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *QueriesResponse) GetRunning() []*WatchedQuery {
@@ -4025,7 +4352,7 @@ type WatchedQuery struct {
 
 func (x *WatchedQuery) Reset() {
 	*x = WatchedQuery{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4364,7 @@ func (x *WatchedQuery) String() string {
 func (*WatchedQuery) ProtoMessage() {}
 
 func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4377,7 @@ func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedQuery.ProtoReflect.Descriptor instead.
 func (*WatchedQuery) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WatchedQuery) GetId() string {
@@ -4139,7 +4466,7 @@ type QueryTotal struct {
 
 func (x *QueryTotal) Reset() {
 	*x = QueryTotal{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4151,7 +4478,7 @@ func (x *QueryTotal) String() string {
 func (*QueryTotal) ProtoMessage() {}
 
 func (x *QueryTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4164,7 +4491,7 @@ func (x *QueryTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryTotal.ProtoReflect.Descriptor instead.
 func (*QueryTotal) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *QueryTotal) GetRoute() string {
@@ -4225,7 +4552,7 @@ type EndQueryRequest struct {
 
 func (x *EndQueryRequest) Reset() {
 	*x = EndQueryRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4564,7 @@ func (x *EndQueryRequest) String() string {
 func (*EndQueryRequest) ProtoMessage() {}
 
 func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4577,7 @@ func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryRequest.ProtoReflect.Descriptor instead.
 func (*EndQueryRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *EndQueryRequest) GetId() string {
@@ -4269,7 +4596,7 @@ type EndQueryResponse struct {
 
 func (x *EndQueryResponse) Reset() {
 	*x = EndQueryResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4608,7 @@ func (x *EndQueryResponse) String() string {
 func (*EndQueryResponse) ProtoMessage() {}
 
 func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4621,7 @@ func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryResponse.ProtoReflect.Descriptor instead.
 func (*EndQueryResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EndQueryResponse) GetEnded() uint32 {
@@ -4312,7 +4639,7 @@ type RulesRequest struct {
 
 func (x *RulesRequest) Reset() {
 	*x = RulesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4324,7 +4651,7 @@ func (x *RulesRequest) String() string {
 func (*RulesRequest) ProtoMessage() {}
 
 func (x *RulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4337,7 +4664,7 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 // RulesResponse is rule.Report.
@@ -4352,7 +4679,7 @@ type RulesResponse struct {
 
 func (x *RulesResponse) Reset() {
 	*x = RulesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4691,7 @@ func (x *RulesResponse) String() string {
 func (*RulesResponse) ProtoMessage() {}
 
 func (x *RulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4704,7 @@ func (x *RulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesResponse.ProtoReflect.Descriptor instead.
 func (*RulesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RulesResponse) GetGroups() []*RuleGroup {
@@ -4421,7 +4748,7 @@ type RuleGroup struct {
 
 func (x *RuleGroup) Reset() {
 	*x = RuleGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4433,7 +4760,7 @@ func (x *RuleGroup) String() string {
 func (*RuleGroup) ProtoMessage() {}
 
 func (x *RuleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4446,7 +4773,7 @@ func (x *RuleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleGroup.ProtoReflect.Descriptor instead.
 func (*RuleGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RuleGroup) GetFile() string {
@@ -4547,7 +4874,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4559,7 +4886,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4572,7 +4899,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Rule) GetRecord() string {
@@ -4676,7 +5003,7 @@ type Alert struct {
 
 func (x *Alert) Reset() {
 	*x = Alert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4688,7 +5015,7 @@ func (x *Alert) String() string {
 func (*Alert) ProtoMessage() {}
 
 func (x *Alert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4701,7 +5028,7 @@ func (x *Alert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alert.ProtoReflect.Descriptor instead.
 func (*Alert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Alert) GetLabels() map[string]string {
@@ -4768,7 +5095,7 @@ type TargetsRequest struct {
 
 func (x *TargetsRequest) Reset() {
 	*x = TargetsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4780,7 +5107,7 @@ func (x *TargetsRequest) String() string {
 func (*TargetsRequest) ProtoMessage() {}
 
 func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4793,7 +5120,7 @@ func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsRequest.ProtoReflect.Descriptor instead.
 func (*TargetsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 // TargetsResponse is target.Report.
@@ -4809,7 +5136,7 @@ type TargetsResponse struct {
 
 func (x *TargetsResponse) Reset() {
 	*x = TargetsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4821,7 +5148,7 @@ func (x *TargetsResponse) String() string {
 func (*TargetsResponse) ProtoMessage() {}
 
 func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4834,7 +5161,7 @@ func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsResponse.ProtoReflect.Descriptor instead.
 func (*TargetsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TargetsResponse) GetActive() []*Target {
@@ -4885,7 +5212,7 @@ type Destination struct {
 
 func (x *Destination) Reset() {
 	*x = Destination{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5224,7 @@ func (x *Destination) String() string {
 func (*Destination) ProtoMessage() {}
 
 func (x *Destination) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5237,7 @@ func (x *Destination) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destination.ProtoReflect.Descriptor instead.
 func (*Destination) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Destination) GetName() string {
@@ -5002,7 +5329,7 @@ type SendingLoss struct {
 
 func (x *SendingLoss) Reset() {
 	*x = SendingLoss{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5014,7 +5341,7 @@ func (x *SendingLoss) String() string {
 func (*SendingLoss) ProtoMessage() {}
 
 func (x *SendingLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5027,7 +5354,7 @@ func (x *SendingLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendingLoss.ProtoReflect.Descriptor instead.
 func (*SendingLoss) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SendingLoss) GetSamples() uint64 {
@@ -5073,7 +5400,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5412,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5425,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Target) GetJob() string {
@@ -5202,7 +5529,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5214,7 +5541,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5227,7 +5554,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -5254,7 +5581,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5266,7 +5593,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5279,7 +5606,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -5305,7 +5632,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5317,7 +5644,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5330,7 +5657,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -5374,7 +5701,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5386,7 +5713,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5399,7 +5726,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -5590,7 +5917,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5602,7 +5929,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5615,7 +5942,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -5655,7 +5982,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +5994,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +6007,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -5702,7 +6029,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5714,7 +6041,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5727,7 +6054,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *TestAlertRequest) GetSkipDirect() bool {
@@ -5760,7 +6087,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5772,7 +6099,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5785,7 +6112,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -5805,7 +6132,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5817,7 +6144,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5830,7 +6157,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -5855,7 +6182,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +6194,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +6207,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
 }
 
 type MetricsResponse struct {
@@ -5892,7 +6219,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +6231,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +6244,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -5936,7 +6263,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6275,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6288,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -5980,7 +6307,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5992,7 +6319,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6005,7 +6332,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -6029,7 +6356,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6368,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6381,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{82}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -6108,7 +6435,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6120,7 +6447,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6133,7 +6460,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{83}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -6196,7 +6523,7 @@ type OutboxRequest struct {
 
 func (x *OutboxRequest) Reset() {
 	*x = OutboxRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6535,7 @@ func (x *OutboxRequest) String() string {
 func (*OutboxRequest) ProtoMessage() {}
 
 func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6548,7 @@ func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRequest.ProtoReflect.Descriptor instead.
 func (*OutboxRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{84}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *OutboxRequest) GetShard() uint32 {
@@ -6258,7 +6585,7 @@ type OutboxResponse struct {
 
 func (x *OutboxResponse) Reset() {
 	*x = OutboxResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6270,7 +6597,7 @@ func (x *OutboxResponse) String() string {
 func (*OutboxResponse) ProtoMessage() {}
 
 func (x *OutboxResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6283,7 +6610,7 @@ func (x *OutboxResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxResponse.ProtoReflect.Descriptor instead.
 func (*OutboxResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{85}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *OutboxResponse) GetHasReplica() bool {
@@ -6326,7 +6653,7 @@ type OutboxRecord struct {
 
 func (x *OutboxRecord) Reset() {
 	*x = OutboxRecord{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6338,7 +6665,7 @@ func (x *OutboxRecord) String() string {
 func (*OutboxRecord) ProtoMessage() {}
 
 func (x *OutboxRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6351,7 +6678,7 @@ func (x *OutboxRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRecord.ProtoReflect.Descriptor instead.
 func (*OutboxRecord) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{86}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *OutboxRecord) GetFrom() uint64 {
@@ -6430,7 +6757,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xaf\x03\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xf8\x03\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -6446,7 +6773,13 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	" \x01(\v2 .raftmetrics.worker.v1.NarrowingR\tnarrowing\x12\x1f\n" +
 	"\vmany_groups\x18\v \x01(\bR\n" +
 	"manyGroups\x12;\n" +
-	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\"h\n" +
+	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
+	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
+	"\x06groups\x18\x0e \x03(\tR\x06groups\"Z\n" +
+	"\x04Hold\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
+	"\x03now\x18\x02 \x01(\x12R\x03now\x12*\n" +
+	"\x11ends_with_samples\x18\x03 \x01(\bR\x0fendsWithSamples\"h\n" +
 	"\bCalendar\x12\x12\n" +
 	"\x04span\x18\x01 \x01(\x03R\x04span\x12\x16\n" +
 	"\x06months\x18\x02 \x01(\x03R\x06months\x12\x16\n" +
@@ -6466,7 +6799,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x122\n" +
 	"\x05query\x18\x02 \x01(\v2\x1c.raftmetrics.worker.v1.QueryR\x05query\"F\n" +
 	"\x10PartialsResponse\x122\n" +
-	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\xa4\x03\n" +
+	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\xe4\x03\n" +
 	"\x05Table\x12!\n" +
 	"\fseries_known\x18\x01 \x01(\bR\vseriesKnown\x12$\n" +
 	"\x0etags_per_group\x18\x02 \x01(\rR\ftagsPerGroup\x12\x12\n" +
@@ -6481,7 +6814,20 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	" \x03(\x01R\x06maxima\x128\n" +
 	"\adetails\x18\v \x01(\v2\x1e.raftmetrics.worker.v1.DetailsR\adetails\x12!\n" +
 	"\fsamples_read\x18\f \x01(\x04R\vsamplesRead\x121\n" +
-	"\x05edges\x18\r \x03(\v2\x1b.raftmetrics.worker.v1.EdgeR\x05edges\"\xe1\x01\n" +
+	"\x05edges\x18\r \x03(\v2\x1b.raftmetrics.worker.v1.EdgeR\x05edges\x12>\n" +
+	"\ttimelines\x18\x0e \x01(\v2 .raftmetrics.worker.v1.TimelinesR\ttimelines\"\x8d\x02\n" +
+	"\tTimelines\x12\x14\n" +
+	"\x05cells\x18\x01 \x03(\rR\x05cells\x12\x18\n" +
+	"\amargins\x18\x02 \x03(\rR\amargins\x12\x18\n" +
+	"\asamples\x18\x03 \x03(\x12R\asamples\x12\x16\n" +
+	"\x06series\x18\x04 \x03(\x04R\x06series\x12\x12\n" +
+	"\x04held\x18\x05 \x03(\x01R\x04held\x12\x16\n" +
+	"\x06starts\x18\x06 \x03(\x12R\x06starts\x12\x12\n" +
+	"\x04sums\x18\a \x03(\x01R\x04sums\x12\x16\n" +
+	"\x06counts\x18\b \x03(\x12R\x06counts\x12!\n" +
+	"\fmargin_times\x18\t \x03(\x12R\vmarginTimes\x12#\n" +
+	"\rmargin_values\x18\n" +
+	" \x03(\x01R\fmarginValues\"\xc7\x03\n" +
 	"\x04Edge\x12\x1d\n" +
 	"\n" +
 	"series_key\x18\x01 \x01(\tR\tseriesKey\x12\x1d\n" +
@@ -6493,7 +6839,21 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"last_value\x18\x05 \x01(\x01R\tlastValue\x12\x1a\n" +
 	"\bincrease\x18\x06 \x01(\x01R\bincrease\x12\"\n" +
-	"\fcompensation\x18\a \x01(\x01R\fcompensation\"\xfc\x02\n" +
+	"\fcompensation\x18\a \x01(\x01R\fcompensation\x12*\n" +
+	"\x11first_step_micros\x18\b \x01(\x03R\x0ffirstStepMicros\x12*\n" +
+	"\x11first_step_growth\x18\t \x01(\x01R\x0ffirstStepGrowth\x12(\n" +
+	"\x10last_step_micros\x18\n" +
+	" \x01(\x03R\x0elastStepMicros\x12(\n" +
+	"\x10last_step_growth\x18\v \x01(\x01R\x0elastStepGrowth\x128\n" +
+	"\aholding\x18\f \x01(\v2\x1e.raftmetrics.worker.v1.HoldingR\aholding\"\xac\x01\n" +
+	"\aHolding\x12\x14\n" +
+	"\x05begin\x18\x01 \x01(\x12R\x05begin\x12\x1b\n" +
+	"\thas_value\x18\x02 \x01(\bR\bhasValue\x12\x1b\n" +
+	"\tlast_time\x18\x03 \x01(\x12R\blastTime\x12\x1d\n" +
+	"\n" +
+	"last_value\x18\x04 \x01(\x01R\tlastValue\x12\x14\n" +
+	"\x05stale\x18\x05 \x01(\x12R\x05stale\x12\x1c\n" +
+	"\tcontinues\x18\x06 \x01(\bR\tcontinues\"\xfc\x02\n" +
 	"\aDetails\x12\x1b\n" +
 	"\tend_times\x18\x01 \x03(\x12R\bendTimes\x12\x1d\n" +
 	"\n" +
@@ -7014,7 +7374,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -7027,225 +7387,231 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
 	(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
 	(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
-	(*Calendar)(nil),             // 11: raftmetrics.worker.v1.Calendar
-	(*Narrowing)(nil),            // 12: raftmetrics.worker.v1.Narrowing
-	(*PartialsRequest)(nil),      // 13: raftmetrics.worker.v1.PartialsRequest
-	(*PartialsResponse)(nil),     // 14: raftmetrics.worker.v1.PartialsResponse
-	(*Table)(nil),                // 15: raftmetrics.worker.v1.Table
-	(*Edge)(nil),                 // 16: raftmetrics.worker.v1.Edge
-	(*Details)(nil),              // 17: raftmetrics.worker.v1.Details
-	(*Selector)(nil),             // 18: raftmetrics.worker.v1.Selector
-	(*SamplesRequest)(nil),       // 19: raftmetrics.worker.v1.SamplesRequest
-	(*PlanPageRequest)(nil),      // 20: raftmetrics.worker.v1.PlanPageRequest
-	(*PlanPageResponse)(nil),     // 21: raftmetrics.worker.v1.PlanPageResponse
-	(*SamplesResponse)(nil),      // 22: raftmetrics.worker.v1.SamplesResponse
-	(*SampleSeries)(nil),         // 23: raftmetrics.worker.v1.SampleSeries
-	(*SampleColumn)(nil),         // 24: raftmetrics.worker.v1.SampleColumn
-	(*SweepRequest)(nil),         // 25: raftmetrics.worker.v1.SweepRequest
-	(*SweepPart)(nil),            // 26: raftmetrics.worker.v1.SweepPart
-	(*SweepResponse)(nil),        // 27: raftmetrics.worker.v1.SweepResponse
-	(*SweepTable)(nil),           // 28: raftmetrics.worker.v1.SweepTable
-	(*SweepGroup)(nil),           // 29: raftmetrics.worker.v1.SweepGroup
-	(*ListSeriesRequest)(nil),    // 30: raftmetrics.worker.v1.ListSeriesRequest
-	(*ListSeriesResponse)(nil),   // 31: raftmetrics.worker.v1.ListSeriesResponse
-	(*LatestRequest)(nil),        // 32: raftmetrics.worker.v1.LatestRequest
-	(*LatestResponse)(nil),       // 33: raftmetrics.worker.v1.LatestResponse
-	(*Sample)(nil),               // 34: raftmetrics.worker.v1.Sample
-	(*ShardStatus)(nil),          // 35: raftmetrics.worker.v1.ShardStatus
-	(*ReportRequest)(nil),        // 36: raftmetrics.worker.v1.ReportRequest
-	(*Upkeep)(nil),               // 37: raftmetrics.worker.v1.Upkeep
-	(*Relocation)(nil),           // 38: raftmetrics.worker.v1.Relocation
-	(*CorruptReplica)(nil),       // 39: raftmetrics.worker.v1.CorruptReplica
-	(*SettledGroup)(nil),         // 40: raftmetrics.worker.v1.SettledGroup
-	(*ReportResponse)(nil),       // 41: raftmetrics.worker.v1.ReportResponse
-	(*ProposeMetaRequest)(nil),   // 42: raftmetrics.worker.v1.ProposeMetaRequest
-	(*ProposeMetaResponse)(nil),  // 43: raftmetrics.worker.v1.ProposeMetaResponse
-	(*ReportsRequest)(nil),       // 44: raftmetrics.worker.v1.ReportsRequest
-	(*ReportsResponse)(nil),      // 45: raftmetrics.worker.v1.ReportsResponse
-	(*HeardReport)(nil),          // 46: raftmetrics.worker.v1.HeardReport
-	(*ShardsRequest)(nil),        // 47: raftmetrics.worker.v1.ShardsRequest
-	(*ShardsResponse)(nil),       // 48: raftmetrics.worker.v1.ShardsResponse
-	(*FlushRequest)(nil),         // 49: raftmetrics.worker.v1.FlushRequest
-	(*FlushResponse)(nil),        // 50: raftmetrics.worker.v1.FlushResponse
-	(*DigestRequest)(nil),        // 51: raftmetrics.worker.v1.DigestRequest
-	(*DigestResponse)(nil),       // 52: raftmetrics.worker.v1.DigestResponse
-	(*DayDigest)(nil),            // 53: raftmetrics.worker.v1.DayDigest
-	(*QueriesRequest)(nil),       // 54: raftmetrics.worker.v1.QueriesRequest
-	(*QueriesResponse)(nil),      // 55: raftmetrics.worker.v1.QueriesResponse
-	(*WatchedQuery)(nil),         // 56: raftmetrics.worker.v1.WatchedQuery
-	(*QueryTotal)(nil),           // 57: raftmetrics.worker.v1.QueryTotal
-	(*EndQueryRequest)(nil),      // 58: raftmetrics.worker.v1.EndQueryRequest
-	(*EndQueryResponse)(nil),     // 59: raftmetrics.worker.v1.EndQueryResponse
-	(*RulesRequest)(nil),         // 60: raftmetrics.worker.v1.RulesRequest
-	(*RulesResponse)(nil),        // 61: raftmetrics.worker.v1.RulesResponse
-	(*RuleGroup)(nil),            // 62: raftmetrics.worker.v1.RuleGroup
-	(*Rule)(nil),                 // 63: raftmetrics.worker.v1.Rule
-	(*Alert)(nil),                // 64: raftmetrics.worker.v1.Alert
-	(*TargetsRequest)(nil),       // 65: raftmetrics.worker.v1.TargetsRequest
-	(*TargetsResponse)(nil),      // 66: raftmetrics.worker.v1.TargetsResponse
-	(*Destination)(nil),          // 67: raftmetrics.worker.v1.Destination
-	(*SendingLoss)(nil),          // 68: raftmetrics.worker.v1.SendingLoss
-	(*Target)(nil),               // 69: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 70: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 71: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 72: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 73: raftmetrics.worker.v1.OwnershipReport
-	(*ConfigFailure)(nil),        // 74: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 75: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 76: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 77: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 78: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 79: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 80: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 81: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 82: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 83: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 84: raftmetrics.worker.v1.RoutedAlert
-	(*OutboxRequest)(nil),        // 85: raftmetrics.worker.v1.OutboxRequest
-	(*OutboxResponse)(nil),       // 86: raftmetrics.worker.v1.OutboxResponse
-	(*OutboxRecord)(nil),         // 87: raftmetrics.worker.v1.OutboxRecord
-	nil,                          // 88: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 89: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 90: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 91: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 92: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 93: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 94: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 95: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 96: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 97: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 98: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 99: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 100: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 101: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(*Hold)(nil),                 // 11: raftmetrics.worker.v1.Hold
+	(*Calendar)(nil),             // 12: raftmetrics.worker.v1.Calendar
+	(*Narrowing)(nil),            // 13: raftmetrics.worker.v1.Narrowing
+	(*PartialsRequest)(nil),      // 14: raftmetrics.worker.v1.PartialsRequest
+	(*PartialsResponse)(nil),     // 15: raftmetrics.worker.v1.PartialsResponse
+	(*Table)(nil),                // 16: raftmetrics.worker.v1.Table
+	(*Timelines)(nil),            // 17: raftmetrics.worker.v1.Timelines
+	(*Edge)(nil),                 // 18: raftmetrics.worker.v1.Edge
+	(*Holding)(nil),              // 19: raftmetrics.worker.v1.Holding
+	(*Details)(nil),              // 20: raftmetrics.worker.v1.Details
+	(*Selector)(nil),             // 21: raftmetrics.worker.v1.Selector
+	(*SamplesRequest)(nil),       // 22: raftmetrics.worker.v1.SamplesRequest
+	(*PlanPageRequest)(nil),      // 23: raftmetrics.worker.v1.PlanPageRequest
+	(*PlanPageResponse)(nil),     // 24: raftmetrics.worker.v1.PlanPageResponse
+	(*SamplesResponse)(nil),      // 25: raftmetrics.worker.v1.SamplesResponse
+	(*SampleSeries)(nil),         // 26: raftmetrics.worker.v1.SampleSeries
+	(*SampleColumn)(nil),         // 27: raftmetrics.worker.v1.SampleColumn
+	(*SweepRequest)(nil),         // 28: raftmetrics.worker.v1.SweepRequest
+	(*SweepPart)(nil),            // 29: raftmetrics.worker.v1.SweepPart
+	(*SweepResponse)(nil),        // 30: raftmetrics.worker.v1.SweepResponse
+	(*SweepTable)(nil),           // 31: raftmetrics.worker.v1.SweepTable
+	(*SweepGroup)(nil),           // 32: raftmetrics.worker.v1.SweepGroup
+	(*ListSeriesRequest)(nil),    // 33: raftmetrics.worker.v1.ListSeriesRequest
+	(*ListSeriesResponse)(nil),   // 34: raftmetrics.worker.v1.ListSeriesResponse
+	(*LatestRequest)(nil),        // 35: raftmetrics.worker.v1.LatestRequest
+	(*LatestResponse)(nil),       // 36: raftmetrics.worker.v1.LatestResponse
+	(*Sample)(nil),               // 37: raftmetrics.worker.v1.Sample
+	(*ShardStatus)(nil),          // 38: raftmetrics.worker.v1.ShardStatus
+	(*ReportRequest)(nil),        // 39: raftmetrics.worker.v1.ReportRequest
+	(*Upkeep)(nil),               // 40: raftmetrics.worker.v1.Upkeep
+	(*Relocation)(nil),           // 41: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),       // 42: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),         // 43: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),       // 44: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),   // 45: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),  // 46: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),       // 47: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),      // 48: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),          // 49: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),        // 50: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),       // 51: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),         // 52: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),        // 53: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),        // 54: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),       // 55: raftmetrics.worker.v1.DigestResponse
+	(*DayDigest)(nil),            // 56: raftmetrics.worker.v1.DayDigest
+	(*QueriesRequest)(nil),       // 57: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),      // 58: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),         // 59: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),           // 60: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),      // 61: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),     // 62: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),         // 63: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),        // 64: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),            // 65: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                 // 66: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                // 67: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),       // 68: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),      // 69: raftmetrics.worker.v1.TargetsResponse
+	(*Destination)(nil),          // 70: raftmetrics.worker.v1.Destination
+	(*SendingLoss)(nil),          // 71: raftmetrics.worker.v1.SendingLoss
+	(*Target)(nil),               // 72: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 73: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 74: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 75: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 76: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 77: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 78: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 79: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 80: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 81: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 82: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 83: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 84: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 85: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 86: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 87: raftmetrics.worker.v1.RoutedAlert
+	(*OutboxRequest)(nil),        // 88: raftmetrics.worker.v1.OutboxRequest
+	(*OutboxResponse)(nil),       // 89: raftmetrics.worker.v1.OutboxResponse
+	(*OutboxRecord)(nil),         // 90: raftmetrics.worker.v1.OutboxRecord
+	nil,                          // 91: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 92: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 93: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 94: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 95: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 96: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 97: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 98: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 99: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 100: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 101: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 102: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 103: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 104: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,   // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
 	0,   // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
 	4,   // 2: raftmetrics.worker.v1.Read.archive:type_name -> raftmetrics.worker.v1.ArchiveView
 	5,   // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
-	18,  // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
+	21,  // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
 	8,   // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
 	5,   // 6: raftmetrics.worker.v1.ArchiveView.months:type_name -> raftmetrics.worker.v1.ViewVersion
 	5,   // 7: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
 	9,   // 8: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	12,  // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
-	11,  // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
-	3,   // 11: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
-	10,  // 12: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
-	15,  // 13: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
-	17,  // 14: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
-	16,  // 15: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
-	9,   // 16: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 17: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	18,  // 18: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	3,   // 19: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
-	18,  // 20: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
-	23,  // 21: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	24,  // 22: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,   // 23: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	26,  // 24: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,   // 25: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	28,  // 26: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	29,  // 27: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,   // 28: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 29: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,   // 30: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 31: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 32: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	34,  // 33: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	40,  // 34: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	35,  // 35: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	39,  // 36: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	38,  // 37: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	37,  // 38: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	46,  // 39: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	35,  // 40: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	37,  // 41: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	35,  // 42: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	53,  // 43: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
-	56,  // 44: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	56,  // 45: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	57,  // 46: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	62,  // 47: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	63,  // 48: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	88,  // 49: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	89,  // 50: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	64,  // 51: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	90,  // 52: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	91,  // 53: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	69,  // 54: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	70,  // 55: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	92,  // 56: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	67,  // 57: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
-	68,  // 58: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	93,  // 59: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	94,  // 60: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	95,  // 61: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	73,  // 62: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	96,  // 63: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	75,  // 64: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	97,  // 65: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	74,  // 66: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	98,  // 67: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	68,  // 68: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	78,  // 69: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,   // 70: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	83,  // 71: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	84,  // 72: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	99,  // 73: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	100, // 74: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	101, // 75: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	87,  // 76: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
-	13,  // 77: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	19,  // 78: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	20,  // 79: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	25,  // 80: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	32,  // 81: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	30,  // 82: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	36,  // 83: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	42,  // 84: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	44,  // 85: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	47,  // 86: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	49,  // 87: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	51,  // 88: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	54,  // 89: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,   // 90: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	58,  // 91: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	60,  // 92: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	65,  // 93: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	79,  // 94: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	71,  // 95: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	76,  // 96: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	81,  // 97: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	85,  // 98: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
-	14,  // 99: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	22,  // 100: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	21,  // 101: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	27,  // 102: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	33,  // 103: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	31,  // 104: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	41,  // 105: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	43,  // 106: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	45,  // 107: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	48,  // 108: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	50,  // 109: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	52,  // 110: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	55,  // 111: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,   // 112: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	59,  // 113: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	61,  // 114: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	66,  // 115: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	80,  // 116: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	72,  // 117: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	77,  // 118: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	82,  // 119: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	86,  // 120: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
-	99,  // [99:121] is the sub-list for method output_type
-	77,  // [77:99] is the sub-list for method input_type
-	77,  // [77:77] is the sub-list for extension type_name
-	77,  // [77:77] is the sub-list for extension extendee
-	0,   // [0:77] is the sub-list for field type_name
+	13,  // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
+	12,  // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
+	11,  // 11: raftmetrics.worker.v1.Query.hold:type_name -> raftmetrics.worker.v1.Hold
+	3,   // 12: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
+	10,  // 13: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
+	16,  // 14: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
+	20,  // 15: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
+	18,  // 16: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
+	17,  // 17: raftmetrics.worker.v1.Table.timelines:type_name -> raftmetrics.worker.v1.Timelines
+	19,  // 18: raftmetrics.worker.v1.Edge.holding:type_name -> raftmetrics.worker.v1.Holding
+	9,   // 19: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 20: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	21,  // 21: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	3,   // 22: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
+	21,  // 23: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
+	26,  // 24: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	27,  // 25: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,   // 26: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	29,  // 27: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,   // 28: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	31,  // 29: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	32,  // 30: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,   // 31: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 32: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,   // 33: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 34: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 35: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	37,  // 36: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	43,  // 37: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	38,  // 38: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	42,  // 39: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	41,  // 40: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	40,  // 41: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	49,  // 42: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	38,  // 43: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	40,  // 44: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	38,  // 45: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	56,  // 46: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
+	59,  // 47: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	59,  // 48: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	60,  // 49: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	65,  // 50: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	66,  // 51: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	91,  // 52: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	92,  // 53: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	67,  // 54: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	93,  // 55: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	94,  // 56: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	72,  // 57: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	73,  // 58: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	95,  // 59: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	70,  // 60: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
+	71,  // 61: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	96,  // 62: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	97,  // 63: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	98,  // 64: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	76,  // 65: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	99,  // 66: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	78,  // 67: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	100, // 68: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	77,  // 69: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	101, // 70: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	71,  // 71: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	81,  // 72: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,   // 73: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	86,  // 74: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	87,  // 75: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	102, // 76: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	103, // 77: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	104, // 78: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	90,  // 79: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
+	14,  // 80: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	22,  // 81: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	23,  // 82: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	28,  // 83: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	35,  // 84: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	33,  // 85: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	39,  // 86: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	45,  // 87: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	47,  // 88: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	50,  // 89: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	52,  // 90: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	54,  // 91: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	57,  // 92: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,   // 93: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	61,  // 94: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	63,  // 95: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	68,  // 96: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	82,  // 97: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	74,  // 98: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	79,  // 99: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	84,  // 100: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	88,  // 101: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
+	15,  // 102: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	25,  // 103: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	24,  // 104: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	30,  // 105: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	36,  // 106: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	34,  // 107: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	44,  // 108: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	46,  // 109: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	48,  // 110: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	51,  // 111: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	53,  // 112: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	55,  // 113: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	58,  // 114: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,   // 115: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	62,  // 116: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	64,  // 117: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	69,  // 118: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	83,  // 119: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	75,  // 120: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	80,  // 121: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	85,  // 122: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	89,  // 123: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
+	102, // [102:124] is the sub-list for method output_type
+	80,  // [80:102] is the sub-list for method input_type
+	80,  // [80:80] is the sub-list for extension type_name
+	80,  // [80:80] is the sub-list for extension extendee
+	0,   // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -7255,15 +7621,15 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 	}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[7].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[35].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[45].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[38].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[48].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   101,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,7 +28,7 @@ type batches struct {
 
 // batchesLocked returns the batches of a view that was taken under the same lock, or nil if it needs none.
 func (t *Table) batchesLocked(v *View, needs Needs) *batches {
-	if v.from > v.to || !v.evicted.Reaches(v.from) {
+	if v.from > v.to || !v.evicted.Reaches(v.lifetimes().From) {
 		return nil
 	}
 	end := int64(v.list.Len())
@@ -36,6 +36,18 @@ func (t *Table) batchesLocked(v *View, needs Needs) *batches {
 	b.blank.parts = nil
 	b.blank.isBatch = true
 	return b
+}
+
+// lifetimes returns the times that a series must reach, from its first to its last sample, to count for the query.
+func (v *View) lifetimes() metric.Interval {
+	times := metric.Interval{From: v.from, To: v.to}
+	if q := v.query; q.HasHolds() && !q.OnlyNewest() {
+		times.From = min(times.From, int64(q.ActiveFrom()))
+		if q.NeedsEdges() { // A series that begins later here may have a value in the archive.
+			times.To = int64(metric.TimestampMax)
+		}
+	}
+	return times
 }
 
 // takeEvicted adds the evicted series to v itself, where they are cached like others, unless they are too many or
@@ -130,7 +142,8 @@ func (b *batches) scan(ctx context.Context, end int64, use func(catalog.Row, []m
 	q := b.blank.query
 	filter := b.state.filter()
 	filter.IDFrom, filter.IDTo = catalog.SeriesID(b.next), catalog.SeriesID(end-1)
-	filter.LastFrom, filter.FirstTo = b.blank.Span()
+	lifetimes := b.blank.lifetimes()
+	filter.LastFrom, filter.FirstTo = lifetimes.From, lifetimes.To
 	filter.Keys = b.needs.Keys
 	switch {
 	case !b.needs.OnlyFolds || q.NeedsSeries() || q.HasSteps():

@@ -27,11 +27,18 @@ type PastReader func(past *View, ids []catalog.SeriesID, take func(id catalog.Se
 
 // FindLeads finds, for each series with samples in the query's range, the newest sample before that range, if the query
 // of v needs it (see aggregate.Query.Leads). Folds of v start with these leads. If only the newest samples count
-// (Query.OnlyNewest), it finds those within the range instead, for AddLeads. read reads stored samples; nil means that
-// all samples are in memory.
+// (Query.OnlyNewest), it finds those within the range instead, for AddLeads. For values that hold (Query.HasHolds), it
+// finds the leads of series without samples in the range, too, and which series continue after it. read reads stored
+// samples; nil means that all samples are in memory.
 func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err error) {
 	if v.from > v.to {
 		return nil
+	}
+	if read == nil {
+		read = readPoints
+	}
+	if err := t.findContinued(ctx, v, read); err != nil {
+		return err
 	}
 	var missing []catalog.SeriesID
 	var past *View
@@ -42,19 +49,17 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 		inside := *v
 		past = &inside
 	case v.query.NeedsLead():
-		missing = t.notBefore(v, int64(v.query.Range().From()))
+		missing = t.notBefore(v, v.ids, int64(v.query.ActiveFrom()))
 		if len(missing) == 0 {
 			return nil
 		}
 		v.leads = make(map[catalog.SeriesID]Point, len(missing))
-		if past, err = t.viewBefore(ctx, v); err != nil {
+		if past, err = t.viewBeside(ctx, v, v.query.Earlier()); err != nil {
 			return err
 		}
+		past.from = max(past.from, int64(v.query.LeadsFrom()))
 	default:
 		return nil
-	}
-	if read == nil {
-		read = readPoints
 	}
 	take := func(id catalog.SeriesID, samples []rawdata.Column) {
 		if p, ok := v.newestOf(samples); ok {
@@ -79,15 +84,16 @@ func (t *Table) FindLeads(ctx context.Context, v *View, read PastReader) (err er
 	return nil
 }
 
-// viewBefore returns a view of the time before the range of v. Of the evicted series it selects only those of v.
-func (t *Table) viewBefore(ctx context.Context, v *View) (past *View, err error) {
+// viewBeside returns a view for q, which is the query of v for another time. Of the evicted series it selects only
+// those of v.
+func (t *Table) viewBeside(ctx context.Context, v *View, q aggregate.Query) (past *View, err error) {
 	err = t.selectSeries(ctx, v.query.Metric(), v.query.Matchers(), func(s selection) {
 		if v.isBatch {
 			s.ids, s.all = v.ids, v.ids
 		} else if s.evicted.Count > 0 {
 			s.ids, s.all = catalog.Union(s.ids, v.ids), catalog.Union(s.all, v.ids)
 		}
-		past = t.viewLocked(v.query.Earlier(), s)
+		past = t.viewLocked(q, s)
 		past.isBatch = v.isBatch
 		// A day that is being loaded from the archive may still lack its newest samples.
 		past.from = max(past.from, int64(t.mu.retention.Boundary().Of(v.query.Metric()).Dropped))
@@ -116,7 +122,7 @@ func (t *Table) takeKnownLeads(v *View) (missing []catalog.SeriesID) {
 		case !ok && !t.mu.catalog.Series().Has(id): // It may have been evicted after the view was taken.
 			missing = append(missing, id)
 		case !ok || at < v.from:
-		case at <= v.to && v.counts(value):
+		case at <= v.to && v.query.IsLead(value):
 			v.leads[id] = Point{At: at, Value: value}
 		default:
 			missing = append(missing, id)
@@ -147,16 +153,11 @@ func (v *View) AddLeads(b *aggregate.Builder) error {
 	return nil
 }
 
-// counts reports whether the query counts a value.
-func (v *View) counts(value float64) bool {
-	return metric.IsFinite(value) && v.query.Where().Passes(value)
-}
-
-// notBefore returns the series of v whose newest sample may be at or after a time.
-func (t *Table) notBefore(v *View, at int64) (newer []catalog.SeriesID) {
+// notBefore returns those of some series of v whose newest sample may be at or after a time.
+func (t *Table) notBefore(v *View, ids []catalog.SeriesID, at int64) (newer []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, id := range v.ids {
+	for _, id := range ids {
 		if newest, _, ok := t.newestOfLocked(&v.selection, id); ok && newest >= at ||
 			!ok && !t.mu.catalog.Series().Has(id) {
 			newer = append(newer, id)
@@ -165,12 +166,12 @@ func (t *Table) notBefore(v *View, at int64) (newer []catalog.SeriesID) {
 	return newer
 }
 
-// newestOf returns the newest sample, of some in order, that the query counts.
+// newestOf returns the newest sample, of some in order, that can be a lead of the query.
 func (v *View) newestOf(samples []rawdata.Column) (Point, bool) {
 	for _, c := range slices.Backward(samples) {
 		values := c.Values()
 		for i, value := range slices.Backward(values) {
-			if v.counts(value) {
+			if v.query.IsLead(value) {
 				return Point{At: c.At(i), Value: value}, true
 			}
 		}

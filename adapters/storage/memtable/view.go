@@ -25,7 +25,9 @@ type View struct {
 	dead     []Tombstone // of the metric, ascending by generation
 	selection
 	parts []part
-	leads map[catalog.SeriesID]Point // see Table.FindLeads
+	// See Table.FindLeads.
+	leads     map[catalog.SeriesID]Point
+	continued map[catalog.SeriesID]bool
 
 	newest  []newestSample // see Needs.Newest
 	batches *batches       // nil if no evicted series may be selected
@@ -276,6 +278,9 @@ func (v *View) Fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 	if lead, ok := v.leads[id]; ok && err == nil {
 		fold.Lead(metric.Timestamp(lead.At), lead.Value)
 	}
+	if v.continued[id] && err == nil {
+		fold.Continue()
+	}
 	return fold, err
 }
 
@@ -311,6 +316,11 @@ type Points struct {
 // returns them: effects is nil, or says which samples replace rows of the file. Both are valid until the next use of
 // scratch. One goroutine at a time may use scratch.
 func (v *View) Points(id catalog.SeriesID, scratch *Points) (points []Point, effects []Effect) {
+	return v.resolve(&scratch.work, v.partsOf(id))
+}
+
+// partsOf returns the parts of a series.
+func (v *View) partsOf(id catalog.SeriesID) []part {
 	first, _ := slices.BinarySearchFunc(v.parts, id, func(p part, id catalog.SeriesID) int {
 		return cmp.Compare(p.series, id)
 	})
@@ -318,7 +328,7 @@ func (v *View) Points(id catalog.SeriesID, scratch *Points) (points []Point, eff
 	for last < len(v.parts) && v.parts[last].series == id {
 		last++
 	}
-	return v.resolve(&scratch.work, v.parts[first:last])
+	return v.parts[first:last]
 }
 
 // bySeries yields each series' parts, ascending.
@@ -373,5 +383,5 @@ func (v *View) AddExcept(ctx context.Context, b *aggregate.Builder, but []catalo
 			return err
 		}
 	}
-	return nil
+	return v.addWithoutSamples(b, but)
 }

@@ -79,27 +79,45 @@ func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefu
 
 // foldAcross computes partials from samples, one series after the other.
 func (a *attempt) foldAcross(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
-	selector := rawdata.Selector{Metric: q.Metric(), Matchers: q.Matchers(), Range: q.Range()}
+	times := q.Range().Interval()
 	if q.NeedsLead() {
-		selector.Range, _ = aggregate.NewTimeRange(nil, new(q.Range().To())) // wider than a valid one
+		times.From = int64(q.LeadsFrom())
 	}
+	if later, needed := q.Later(); needed {
+		times.To = int64(later.Range().To())
+	}
+	selector := rawdata.Selector{Metric: q.Metric(), Matchers: q.Matchers()}
+	selector.Range, _ = aggregate.TimeRangeOf(times) // wider than a valid one
 	b := aggregate.NewBuilder(q)
 	err := a.eachSeries(ctx, selector, rawdata.BySeries, q.MemoryBudget(), func(s rawdata.Series) error {
-		before, inside := s.Run().Cut(q.Range().From())
-		if len(inside.Times) == 0 {
-			return nil
-		}
-		fold, err := b.Fold(s.Series)
-		if err != nil {
-			return err
-		}
-		for i, value := range slices.Backward(before.Values) {
-			if metric.IsFinite(value) && q.Where().Passes(value) {
-				fold.Lead(metric.Timestamp(before.Times[i]), value)
-				break
-			}
-		}
-		return fold.AddAll(inside.Times, inside.Values)
+		return foldSeries(b, s)
 	})
 	return b.Table(), err
+}
+
+// foldSeries folds a whole series, which may have samples outside the range.
+func foldSeries(b *aggregate.Builder, s rawdata.Series) error {
+	q := b.Query()
+	before, rest := s.Run().Cut(q.Range().From())
+	inside, after := rest.Cut(q.Range().To() + 1)
+	lead := len(before.Values) - 1
+	for lead >= 0 && !q.IsLead(before.Values[lead]) {
+		lead--
+	}
+	continues := slices.ContainsFunc(after.Values, metric.IsFinite)
+	isHeld := q.HasHolds() && lead >= 0 && (continues || metric.Timestamp(before.Times[lead]) >= q.ActiveFrom())
+	if len(inside.Times) == 0 && !isHeld {
+		return nil
+	}
+	fold, err := b.Fold(s.Series)
+	if err != nil {
+		return err
+	}
+	if lead >= 0 {
+		fold.Lead(metric.Timestamp(before.Times[lead]), before.Values[lead])
+	}
+	if continues {
+		fold.Continue()
+	}
+	return fold.AddAll(inside.Times, inside.Values)
 }

@@ -25,7 +25,6 @@ func (a *attempt) partials(ctx context.Context, q aggregate.Query) (aggregate.Ta
 }
 
 func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
-	from := q.Range().From()
 	memory := outbound.NewMemoryScope(q.MemoryBudget())
 	local, err := a.localPartials(ctx, q.WithMemoryBudget(memory))
 	if err != nil {
@@ -34,7 +33,7 @@ func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregat
 	if q.IsSettledBy(local) {
 		return local, nil
 	}
-	view, err := a.archived(ctx, selection{from: from, to: q.Range().To(), metrics: []metric.Metric{q.Metric()}})
+	view, err := a.archived(ctx, selectionOf(q))
 	if err != nil {
 		return aggregate.Table{}, err
 	}
@@ -47,6 +46,9 @@ func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregat
 	if err := joiner.Add(local); err != nil {
 		return aggregate.Table{}, err
 	}
+	if err := a.findHeld(ctx, q, joiner); err != nil {
+		return aggregate.Table{}, err
+	}
 	if err := a.findLeads(ctx, joiner); err != nil {
 		return aggregate.Table{}, err
 	}
@@ -57,7 +59,7 @@ func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregat
 func orderOf(q aggregate.Query) order {
 	wholeDays := q.Window().IsZero() || q.Window().Width() >= (24*time.Hour).Microseconds()
 	switch {
-	case q.HasSteps():
+	case q.HasSteps() && !q.OnlyNewest():
 		return consecutive
 	case q.OnlyNewest(), q.Detail() == 0 && q.Where().IsZero() && wholeDays:
 		return monthly
@@ -71,10 +73,47 @@ func (a *attempt) localPartials(ctx context.Context, q aggregate.Query) (aggrega
 	if !some {
 		return aggregate.Table{}, nil
 	}
-	if local != q.Range() {
+	if q.ActiveFrom() < a.boundary.Dropped {
 		q = q.WithoutLead()
 	}
 	return readShards(ctx, a, reads.Partials{Query: q.Within(local).WithEdges()})
+}
+
+// findHeld finds the series whose values may hold in the range of q because of samples outside it, where the shards
+// alone could not tell.
+func (a *attempt) findHeld(ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner) error {
+	if active, some := joiner.ActiveQuery(); some && q.ActiveFrom() < a.boundary.Dropped {
+		if err := a.eachNewest(ctx, active, joiner.AddActive); err != nil {
+			return err
+		}
+	}
+	if later, some := joiner.LaterQuery(); some && q.Range().To() < a.boundary.Dropped {
+		return a.eachNewest(ctx, later, joiner.AddLater)
+	}
+	return nil
+}
+
+// eachNewest passes the tables of a query for newest samples to take: that of the shards, and those of the archive.
+func (a *attempt) eachNewest(ctx context.Context, q aggregate.Query, take func(aggregate.Table) error) error {
+	memory := outbound.NewMemoryScope(q.MemoryBudget())
+	local, err := a.localPartials(ctx, q.WithMemoryBudget(memory))
+	memory.Release() // take charges what it keeps
+	if err != nil {
+		return err
+	}
+	if err := take(local); err != nil {
+		return err
+	}
+	view, err := a.archived(ctx, selectionOf(q))
+	if err != nil {
+		return err
+	}
+	return scan(ctx, a, a.divide(view, orderOf(q)), reads.Partials{Query: q}, take)
+}
+
+// selectionOf returns the part of the archive in the range of q.
+func selectionOf(q aggregate.Query) selection {
+	return selection{from: q.Range().From(), to: q.Range().To(), metrics: []metric.Metric{q.Metric()}}
 }
 
 // nearDays is how many archived days are searched for leads before all others are.
@@ -86,19 +125,14 @@ func (a *attempt) findLeads(ctx context.Context, joiner *aggregate.Joiner) error
 	if !needed {
 		return nil
 	}
-	view, err := a.archived(ctx,
-		selection{from: metric.TimestampMin, to: q.Range().To(), metrics: []metric.Metric{q.Metric()}})
+	view, err := a.archived(ctx, selectionOf(q))
 	if err != nil {
 		return err
-	}
-	take := func(t aggregate.Table) error {
-		joiner.AddLeads(t)
-		return nil
 	}
 	near := max(0, len(view.Versions)-nearDays)
 	for _, versions := range [][]archive.Version{view.Versions[near:], view.Versions[:near]} {
 		view.Versions = versions
-		if err := scan(ctx, a, a.divide(view, orderOf(q)), reads.Partials{Query: q}, take); err != nil {
+		if err := scan(ctx, a, a.divide(view, orderOf(q)), reads.Partials{Query: q}, joiner.AddLeads); err != nil {
 			return err
 		}
 		if q, needed = joiner.LeadQuery(); !needed {

@@ -96,7 +96,16 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 	}
 	request := aggregate.Request{Aggregations: must(aggregate.ParseAggregations(rapid.SampledFrom([]string{
 		"avg,min,max,sum,count", "first,last,stddev", "rate,increase,delta", "increase,last", "p50,p99,count", "rate",
+		"integral,duration,time_avg", "duration", "time_avg,increase",
 	}).Draw(r, "aggregations")))}
+	request.Now = anyTime.Draw(r, "now")
+	request.EndsNow = rapid.Bool().Draw(r, "ends now")
+	limits := []int64{0, 0, time.Hour.Microseconds(), (72 * time.Hour).Microseconds(), aggregate.HoldForever}
+	request.HoldLimit = rapid.SampledFrom(limits).Draw(r, "hold")
+	if request.IsTimeWeighted() { // Which of the rejected delta series a query meets depends on where they are stored.
+		noDeltas := metric.Matcher{Key: "__temporality__", Op: metric.MatchNoneOf, Values: []string{"delta"}}
+		spec.Matchers = must(metric.NewSelection(append(s.Matchers.List(), noDeltas)))
+	}
 	if window := rapid.SampledFrom([]string{"", "", "7h", "1d", "1w", "1mo"}).Draw(r, "window"); window != "" {
 		zone := time.FixedZone("zone", rapid.SampledFrom([]int{0, 19800}).Draw(r, "zone"))
 		spec.Window = must(aggregate.ParseWindowIn(window, aggregate.NewZone(zone)))
@@ -115,6 +124,9 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 			return []string{err.Error()}
 		}
 		defer result.Release()
+		if result.HeldShare != nil {
+			lines = append(lines, fmt.Sprintf("held %.11g", *result.HeldShare))
+		}
 		for read := result.Read(); read.NextGroup(); {
 			for read.NextWindow() {
 				lines = append(lines, fmt.Sprint(read.Tags, read.Start))

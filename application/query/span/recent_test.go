@@ -62,7 +62,7 @@ func TestFillingFromShardsSparesTheArchive(t *testing.T) {
 		Metric: name, Range: since(13), GroupBy: []string{"h"}, Window: must(aggregate.ParseWindow("1d")),
 	}))
 	result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{
-		Query: q, Aggregations: []aggregate.Aggregation{aggregate.Sum}, Fill: aggregate.FillPrevious,
+		Query: q, Aggregations: []aggregate.Aggregation{aggregate.Max}, Fill: aggregate.FillPrevious,
 	}}))
 	defer result.Release()
 	if r := result.Read(); !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != 2 {

@@ -16,10 +16,10 @@ type Partials struct {
 	aggregate.Query
 }
 
-// Extents implements Op. A lead may be of any age.
+// Extents implements Op. A lead may be of any age, unless values hold for a limited time.
 func (o Partials) Extents() []Extent {
 	if o.NeedsLead() {
-		return []Extent{{Metric: o.Metric(), From: metric.TimestampMin}}
+		return []Extent{{Metric: o.Metric(), From: o.LeadsFrom()}}
 	}
 	return []Extent{{Metric: o.Metric(), From: o.Range().From()}}
 }

@@ -52,7 +52,7 @@ func (m Model) Replace(kind Kind, samples []Sample) {
 // Query is an aggregation, independent of any interface.
 type Query struct {
 	Kind        Kind
-	Function    string    // count, sum, avg, min, max or increase
+	Function    string    // count, sum, avg, min, max or increase; or one of DifferencesOverTime
 	From, Until time.Time // whole seconds; Until is exclusive
 	Window      string    // 1d, 1w, 1mo, or "" for the whole range
 	Zone        *time.Location

@@ -77,5 +77,5 @@ func (r *collector) scanLongSeries(ctx context.Context, s *scanner, b *batch, p 
 			return err
 		}
 	}
-	return s.addPoints(s.recent)
+	return s.end()
 }

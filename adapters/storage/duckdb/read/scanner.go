@@ -90,6 +90,16 @@ func (s *scanner) addSeries(ctx context.Context, p *selection, id catalog.Series
 	if err := s.addChunks(ctx); err != nil {
 		return err
 	}
+	return s.end()
+}
+
+// end completes the current series after its stored samples.
+func (s *scanner) end() error {
+	if s.view.CountsWithoutSamples(s.id) {
+		if err := s.openFold(); err != nil {
+			return err
+		}
+	}
 	return s.addPoints(s.recent)
 }
 

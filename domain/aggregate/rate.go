@@ -1,0 +1,181 @@
+package aggregate
+
+import "github.com/raftmetrics/raftmetrics/domain/metric"
+
+// Step is the growth of a counter from one sample to the next.
+type Step struct {
+	Micros int64
+	Growth float64
+}
+
+func stepBetween(from, to Point) Step {
+	if to.Value < from.Value { // a reset to zero
+		from.Value = 0
+	}
+	return Step{Micros: int64(to.At - from.At), Growth: to.Value - from.Value}
+}
+
+// speed returns the growth per second of a step with a duration.
+func (s Step) speed() float64 { return s.Growth / seconds(metric.Timestamp(s.Micros)) }
+
+// reach returns how far from the end of the range a series with this first or last step counts as reporting up to that
+// end: one and a half steps.
+func (s Step) reach() metric.Timestamp { return metric.Timestamp(s.Micros + s.Micros/2) }
+
+func seconds(micros metric.Timestamp) float64 { return float64(micros) / float64(microsPerSecond) }
+
+// OuterSteps are the first and the last step of a series that have a duration. Both are zero if it has none.
+type OuterSteps struct{ First, Last Step }
+
+// add adds the next step.
+func (o *OuterSteps) add(s Step) {
+	if s.Micros == 0 {
+		return
+	}
+	if o.First.Micros == 0 {
+		o.First = s
+	}
+	o.Last = s
+}
+
+// addAll adds the steps from a sample to the next ones. It looks only at the outer steps.
+func (o *OuterSteps) addAll(before Point, times []int64, values []float64) {
+	stepTo := func(i int) Step {
+		from := before
+		if i > 0 {
+			from = Point{At: metric.Timestamp(times[i-1]), Value: values[i-1]}
+		}
+		return stepBetween(from, Point{At: metric.Timestamp(times[i]), Value: values[i]})
+	}
+	for i := 0; i < len(times) && o.First.Micros == 0; i++ {
+		o.add(stepTo(i))
+	}
+	for i := len(times) - 1; i >= 0; i-- {
+		if s := stepTo(i); s.Micros > 0 {
+			o.Last = s
+			return
+		}
+	}
+}
+
+// spreadStep spreads the growth between two samples at different times evenly over that time.
+func (b *Builder) spreadStep(t *Timeline, from, to Point) {
+	inside := period{start: max(from.At, b.query.span.From()), end: to.At}
+	b.addSegment(t, segment{period: inside, value: stepBetween(from, to).speed(), passes: true})
+}
+
+// leaveRate adds the growth between the series' samples in the current cell, which needs no spreading.
+func (f *Fold) leaveRate() {
+	b := f.group.b
+	if f.isDelta {
+		if !b.query.window.IsZero() {
+			b.timeCell(f.timeline, f.start).Deltas.Add(f.deltas)
+		}
+		return
+	}
+	growth := f.resets
+	if f.opening < f.base { // that reset belongs to the step into the cell
+		growth.add(-f.base, 0)
+	}
+	growth.add(twoSum(f.value, -f.opening))
+	if total := growth.High + growth.Low; total != 0 {
+		b.timeCell(f.timeline, f.start).Area.add(float64(total*float64(microsPerSecond)), 0)
+	}
+}
+
+// endRate completes the rate of a whole series. It keeps only margins that may reach an end of the range.
+func (b *Builder) endRate(t *Timeline, e *Edge, isDelta bool) {
+	if isDelta {
+		if b.query.window.IsZero() {
+			b.timeCell(t, e.Last.At).Deltas.add(e.slope(), 0)
+		}
+		return
+	}
+	t.Series++
+	t.Samples = t.Samples.Hull(metric.Between(e.First.At, e.Last.At))
+	if e.Steps.First.Micros == 0 {
+		return
+	}
+	from := b.query.span.From()
+	if reach := e.First.At - e.Steps.First.reach(); e.First.At > from && reach <= max(from, t.Samples.First()) {
+		b.addMargin(t, Margin{At: e.First.At, Reach: reach, Value: e.Steps.First.speed()})
+	}
+	if reach := e.Last.At + e.Steps.Last.reach(); reach >= t.Samples.Last() {
+		b.addMargin(t, Margin{At: e.Last.At, Reach: reach, Value: e.Steps.Last.speed()})
+	}
+}
+
+// closeRates adds the margins of the merged timelines: a series that reports up to an end of the range keeps its speed
+// until there. samples is the hull of the Samples of all selected groups.
+func (q Query) closeRates(groups []Group, samples metric.Interval, now metric.Timestamp) error {
+	b := NewBuilder(q)
+	for i := range groups {
+		t := groups[i].Timeline
+		if t.Samples.IsEmpty() {
+			continue
+		}
+		t.period = period{start: max(q.span.From(), t.Samples.First()), end: t.Samples.Last()}
+		if !q.window.IsZero() {
+			t.period = q.ratePeriod(samples, now)
+		}
+		end := t.period.end
+		if !q.window.IsZero() && end <= q.span.To() && end == max(t.period.start, q.window.Start(end)) {
+			t.addLastInstant()
+		}
+		for _, m := range t.Margins {
+			s := segment{value: m.Value, passes: true}
+			switch {
+			case m.Reach < m.At && m.Reach <= t.period.start:
+				s.period = period{start: t.period.start, end: m.At}
+			case m.Reach > m.At && m.Reach >= end:
+				s.period = period{start: m.At, end: t.period.end}
+			}
+			b.addSegment(t, s)
+		}
+		t.Margins = nil
+		t.sort()
+	}
+	return b.err
+}
+
+// ratePeriod returns the time by whose parts the growth in windows is divided.
+func (q Query) ratePeriod(samples metric.Interval, now metric.Timestamp) period {
+	p := period{start: q.span.From(), end: samples.Last()}
+	if p.start == metric.TimestampMin {
+		p.start = samples.First()
+	}
+	if q.span.To() != metric.TimestampMax {
+		p.end = min(q.rangeEnd(), max(now, p.end))
+	}
+	return p
+}
+
+// addLastInstant gives one instant to a last window that would have no part of the range, as when that ends on the
+// hour. Before the margins are added, all its growth is that of steps without a duration. An instant cannot divide
+// that, so the whole window does.
+func (t *Timeline) addLastInstant() {
+	if n := len(t.Cells); n > 0 && t.Cells[n-1].end > t.period.end {
+		c := &t.Cells[n-1]
+		c.Deltas.add((c.Area.High+c.Area.Low)/float64(microsPerSecond), 0)
+		c.Area = Compensated{}
+	}
+	t.period.end++
+}
+
+// rateIn returns the rate in a window, given its integrals.
+func (t *Timeline) rateIn(w period, in *integrals) (float64, error) {
+	rate := in.deltas / seconds(w.end-w.start)
+	if in.area != 0 {
+		rate += in.area / float64(min(w.end, t.period.end)-max(w.start, t.period.start))
+	}
+	return finite(rate)
+}
+
+// rateOfRange returns the rate of a query without windows, given its integrals. It returns false where that is the sum
+// of the series' own slopes: for a single series, and for samples that all have the same time.
+func (t *Timeline) rateOfRange(in *integrals) (rate float64, ok bool) {
+	if t.Series < 2 || t.period.end <= t.period.start {
+		return 0, false
+	}
+	return in.deltas + in.area/float64(t.period.end-t.period.start), true
+}

@@ -1,0 +1,77 @@
+package aggregate
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Request is a client's complete query: a Query for partials, and how to compute the result from them.
+type Request struct {
+	Query        Query
+	Aggregations []Aggregation // not empty, each once
+	Fill         Fill
+	Ranking      *Ranking // nil: groups are ordered by their tags
+	Limit        int      // maximum number of groups in the result; 0: all
+	// Now is the time of the request. Neither a rate nor a series' last value reaches beyond it.
+	Now metric.Timestamp
+	// EndsNow lets a range with an open end reach Now, in filled windows unless that exceeds a limit, and for
+	// time-weighted aggregations. Otherwise it ends with the last sample.
+	EndsNow bool
+	// HoldLimit is Hold.Limit for time-weighted aggregations.
+	HoldLimit int64
+	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
+	// DetailLead.
+	WithoutLead bool
+	// WithoutRates computes Rate from Steps alone, for nodes up to release 34d7c841, which do not support DetailRates.
+	WithoutRates bool
+}
+
+// IsTimeWeighted reports whether one of the aggregations is.
+func (req *Request) IsTimeWeighted() bool {
+	return slices.ContainsFunc(req.Aggregations, Aggregation.IsTimeWeighted)
+}
+
+// needsSamples reports whether one of the aggregations is computed from the partials of samples.
+func (req *Request) needsSamples() bool {
+	return slices.ContainsFunc(req.Aggregations, func(f Aggregation) bool { return !f.IsTimeWeighted() })
+}
+
+// samplesQuery returns the query for the partials of samples.
+func (req *Request) samplesQuery() Query {
+	detail := DetailOf(req.Aggregations)
+	if req.WithoutLead {
+		detail &^= DetailLead
+	}
+	if req.WithoutRates {
+		detail &^= DetailRates
+	}
+	return req.Query.withDetail(detail)
+}
+
+// holdsQuery returns the query for the time-weighted aggregations.
+func (req *Request) holdsQuery() Query {
+	q := req.Query.withDetail(DetailHolds | DetailLead)
+	q.hold = Hold{Limit: req.HoldLimit, Now: req.Now, EndsWithSamples: req.endsWithSamples()}
+	return q
+}
+
+func (req *Request) beginsWithSamples() bool { return req.Query.span.From() == metric.TimestampMin }
+
+func (req *Request) endsWithSamples() bool {
+	return req.Query.span.To() == metric.TimestampMax && !req.EndsNow
+}
+
+// whole returns the request that ranks the groups of req by the whole range. It also finds where the range ends for
+// rates and time-weighted aggregations, which depends on all groups.
+func (req *Request) whole() Request {
+	whole := *req
+	whole.Query, whole.Fill = req.Query.WithoutWindows(0), FillNone
+	whole.Aggregations = []Aggregation{req.Aggregations[0]}
+	for _, f := range req.Aggregations[1:] {
+		if f == Rate || f.IsTimeWeighted() {
+			whole.Aggregations = append(whole.Aggregations, f)
+		}
+	}
+	return whole
+}
