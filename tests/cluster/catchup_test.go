@@ -30,6 +30,7 @@ func TestCatchUp(t *testing.T) {
 			_, err := late.Stop(t.Context())
 			must(t, err)
 			wait(t, 3*time.Second) // The leaders no longer count it as active.
+			lengthenLogs(t, next.Client)
 			for _, n := range f.Others(late) {
 				const flushes = `raftmetrics_storage_flushes_total{result="ok"}`
 				want := sumOfMetric(t, n, flushes) + 2*shards

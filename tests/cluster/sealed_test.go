@@ -92,6 +92,15 @@ func backUpThroughTwoNodes(t *testing.T, f *fleet.Fleet) (manifest string) {
 	return found[0]
 }
 
+// lengthenLogs appends more entries to the logs of several shards than a replica always retains.
+func lengthenLogs(t *testing.T, c *node.Client) {
+	t.Helper()
+	for i := range retainedEntries {
+		post(t, c, "/write", fmt.Sprintf("filler,n=a value=%[1]d\nfiller,n=b value=%[1]d\n"+
+			"filler,n=c value=%[1]d\nfiller,n=d value=%[1]d\nfiller,n=e value=%[1]d", i))
+	}
+}
+
 // TestSealedHistorySurvives takes sealed files through the replacement of a node, a backup, resharding, and the loss
 // of every head.
 func TestSealedHistorySurvives(t *testing.T) {
@@ -116,10 +125,7 @@ func TestSealedHistorySurvives(t *testing.T) {
 	}
 
 	// A log that still has its first entry would fill the new replicas without a snapshot, and spare recover the loss.
-	for i := range retainedEntries {
-		post(t, control.Client, "/write", fmt.Sprintf("filler,n=a value=%[1]d\nfiller,n=b value=%[1]d\n"+
-			"filler,n=c value=%[1]d\nfiller,n=d value=%[1]d\nfiller,n=e value=%[1]d", i))
-	}
+	lengthenLogs(t, control.Client)
 	flush(t, f)
 	replaced := f.Node("w2")
 	replaced.Kill()

@@ -59,7 +59,6 @@ type testCluster struct {
 
 	retentionBudget uint64
 	diskShort       bool
-	isDamaged       bool
 	failedDisks     []uint64
 	snapshotBytes   uint64
 	snapshots       map[string]snapshotOfMember
@@ -115,7 +114,6 @@ func (c *testCluster) start(m *member) {
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
 		RetentionBudget: func() uint64 { return c.retentionBudget },
 		DiskShort:       func() bool { return c.diskShort },
-		IsDamaged:       func() bool { return c.isDamaged },
 		DiskFailed:      func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
 	})
 	if err != nil {

@@ -94,8 +94,6 @@ type Config struct {
 	RetainedBytesMax func() uint64
 	// DiskShort reports, at once, whether the disk has no room for such entries. Nil means never.
 	DiskShort func() bool
-	// IsDamaged reports, without blocking, whether the local replica's data is known to be damaged. Nil means never.
-	IsDamaged func(GroupID) bool
 	// DiskFailed reports, without blocking, whether the disk of a replica's node counts as failed. Nil means never.
 	DiskFailed func(id GroupID, replica uint64) bool
 	// Pace is called before a shard's follower that is catching up applies more entries. It may block, which delays no

@@ -186,7 +186,6 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),
 			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
 			DiskShort:       n.cfg.DiskShort,
-			IsDamaged:       func() bool { return n.cfg.IsDamaged != nil && n.cfg.IsDamaged(r.group) },
 			DiskFailed:      func(replica uint64) bool { return n.cfg.DiskFailed(r.group, replica) },
 			Limits:          n.cfg.Limits, Logger: raftLogger{
 				n.cfg.Logger.With().Stringer("raft_group", r.group).Logger(),

@@ -38,8 +38,6 @@ type ReplicaConfig struct {
 	RetentionBudget func() uint64
 	// DiskShort suspends RetentionBudget, and the retention for a replica that needs a snapshot. Nil means never.
 	DiskShort func() bool
-	// IsDamaged makes a leader retain as many entries as a follower. Nil means never.
-	IsDamaged func() bool
 	// DiskFailed reports whether the disk of a replica's node counts as failed. Nil means never.
 	DiskFailed func(replica uint64) bool
 	Limits     Limits
@@ -142,9 +140,6 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.RetentionBudget == nil {
 		c.RetentionBudget = func() uint64 { return 0 }
 	}
-	if c.IsDamaged == nil {
-		c.IsDamaged = func() bool { return false }
-	}
 	if c.DiskShort == nil {
 		c.DiskShort = func() bool { return false }
 	}
@@ -168,9 +163,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.planAbstention()
 	r.planTermSkip(c.ReadNonce)
 	r.reads.nonce = c.ReadNonce
-	r.retention = retention{
-		budget: c.RetentionBudget, diskShort: c.DiskShort, isDamaged: c.IsDamaged, durable: rec.Applied.Index,
-	}
+	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
 		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax,
@@ -282,7 +275,6 @@ func (r *Replica) process(event Event, out *Effects) error {
 	case Applied:
 		return r.entriesApplied(e, out)
 	case Durable:
-		r.retention.flushed = r.retention.flushed || e.Index > r.retention.durable
 		r.retention.durable = max(r.retention.durable, e.Index)
 		r.truncate(out)
 	case TransferLeader:

@@ -257,18 +257,18 @@ func TestReadIsRetriedWithNewContext(t *testing.T) {
 	}
 }
 
-// TestFollowersKeepAShortLog flushes all three replicas after each has got all entries.
-func TestFollowersKeepAShortLog(t *testing.T) {
-	c := newCluster(t, Limits{TrailingEntriesMax: 2 * followerTrailingDivisor}, 1, 2, 3)
+// TestEveryReplicaKeepsAShortLog flushes all three replicas after each has got all entries.
+func TestEveryReplicaKeepsAShortLog(t *testing.T) {
+	c := newCluster(t, Limits{TrailingEntriesMax: 2 * trailingDivisor}, 1, 2, 3)
 	l := c.leader()
-	for i := range 3 * followerTrailingDivisor {
+	for i := range 3 * trailingDivisor {
 		c.step(l, Propose{Ticket: Ticket(i), Command: fmt.Append(nil, i)})
 		c.settle()
 	}
 	for _, m := range append(c.others(l), l) {
 		c.flush(m)
-		if kept := m.core.view.last - m.core.view.truncated.Index; kept > 3 || (kept == 0) != (m == l) {
-			t.Errorf("replica %d keeps %d entries, want none at the leader and a few at followers", m.core.id, kept)
+		if kept := m.core.view.last - m.core.view.truncated.Index; kept != 3 {
+			t.Errorf("replica %d keeps %d entries, want 3", m.core.id, kept)
 		}
 	}
 }

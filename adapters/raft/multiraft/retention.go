@@ -19,18 +19,16 @@ const (
 	absenceMax = time.Hour
 	// truncateTicks is how often a replica checks whether the entries that it retains are still needed.
 	truncateTicks = 50
-	// followerTrailingDivisor divides TrailingEntriesMax to give the entries that a follower always keeps for its
-	// peers, in case it becomes leader.
-	followerTrailingDivisor = 32
+	// trailingDivisor divides TrailingEntriesMax to give the entries that every replica keeps for its peers, whatever
+	// it knows of them.
+	trailingDivisor = 32
 )
 
 // retention is the state that decides how far the log is truncated.
 type retention struct {
 	budget    func() uint64 // see ReplicaConfig.RetentionBudget
 	diskShort func() bool   // see ReplicaConfig.DiskShort
-	isDamaged func() bool   // see ReplicaConfig.IsDamaged
 	durable   uint64        // storage has everything up to here on disk
-	flushed   bool          // since the replica started
 	age       int           // ticks since the last check
 	// needed is the index after which some replica needs the log. A leader computes it and sends it with its
 	// heartbeats, so that its successor has those entries too. It is 0 until the first heartbeat.
@@ -123,11 +121,8 @@ func (r *Replica) retainedAfter(durable uint64) uint64 {
 			lowest = h.after
 		}
 	}
-	// A start, an election or a repair must not drop entries: if the shard's files are damaged, recover needs them.
-	if r.role != raft.StateLeader || !r.retention.flushed || r.retention.isDamaged() {
-		trailing := min(durable-start, r.limits.TrailingEntriesMax/followerTrailingDivisor+1)
-		consider(hold{after: durable - trailing, entriesMax: trailing})
-	}
+	trailing := min(durable-start, r.limits.TrailingEntriesMax/trailingDivisor+1)
+	consider(hold{after: durable - trailing, entriesMax: trailing})
 	if r.role == raft.StateLeader {
 		r.visitLeaderHolds(consider)
 		return lowest

@@ -89,40 +89,6 @@ func TestAbsentVoterCatchesUpByLog(t *testing.T) {
 	}
 }
 
-func TestDamagedLeaderKeepsItsLastEntries(t *testing.T) {
-	c := newCluster(t, Limits{}, 1, 2, 3)
-	c.isDamaged = true
-	leader := c.leader()
-	before := leader.core.view.truncated.Index
-	c.writeAndFlush(1)
-	if got := leader.core.view.truncated.Index; got != before {
-		t.Errorf("after a flush the log is truncated at %d, want %d", got, before)
-	}
-	c.writeAndFlush(20)
-	if leader.core.view.truncated.Index == before {
-		t.Error("the log grows without a bound")
-	}
-}
-
-func TestElectionAfterAStartDropsNoEntries(t *testing.T) {
-	c := newCluster(t, Limits{}, 1, 2, 3)
-	c.writeAndFlush(1)
-	former := c.leader()
-	successor := c.others(former)[0]
-	c.start(successor)
-	c.pass(2)
-	before := successor.core.view.truncated.Index
-	c.step(former, TransferLeader{To: successor.id})
-	c.pass(2 * truncateTicks)
-	if got := successor.core.view.truncated.Index; c.leader() != successor || got != before {
-		t.Fatalf("leader %d, log truncated at %d, want %d and %d", c.leader().id, got, successor.id, before)
-	}
-	c.writeAndFlush(1)
-	if got := successor.core.view.truncated.Index; got != successor.durable.Index {
-		t.Errorf("after a flush the log is truncated at %d, want %d", got, successor.durable.Index)
-	}
-}
-
 func TestRetentionIsBounded(t *testing.T) {
 	t.Run("bytes", func(t *testing.T) {
 		const budget = 3000

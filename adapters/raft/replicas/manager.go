@@ -126,7 +126,6 @@ func New(c Config) (*Manager, error) {
 	c.Raft.Log, c.Raft.Applier, c.Raft.Snapshots, c.Raft.LogLost = c.Log, c.Machine, snapshots{m}, m.logLost
 	c.Raft.Diverged, c.Raft.TailLost, c.Raft.Pace = m.markDiverged, m.logTailLost, m.awaitMemory
 	c.Raft.Corrupt = m.applyFailed
-	c.Raft.IsDamaged = func(id multiraft.GroupID) bool { return m.corrupt.has(raftGroup(id)) }
 	diverged, err := c.Meta.Diverged()
 	if err != nil {
 		return nil, err
