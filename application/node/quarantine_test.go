@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -55,15 +57,13 @@ type replicaHost struct {
 }
 
 func (h replicaHost) TakeSnapshot(
-	context.Context,
-	shard.ID,
-	shard.SealedSet,
-	func(outbound.ShardSnapshot, io.Reader) error,
+	_ context.Context, _ shard.ID, _ shard.SealedSet, use func(outbound.ShardSnapshot, io.Reader) error,
 ) error {
-	if h.damaged {
-		return errors.New("a bad block")
+	var data io.Reader = strings.NewReader("an intact sealed file")
+	if h.damaged { // Only reading the snapshot shows that.
+		data = io.MultiReader(data, iotest.ErrReader(errors.New("a bad block")))
 	}
-	return nil
+	return use(outbound.ShardSnapshot{}, data)
 }
 
 func (h replicaHost) Shards(context.Context) ([]outbound.ShardStatus, error) {

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// verificationMax bounds the wait for another node to read its replica.
-	verificationMax = time.Hour
+	// verificationWaitMax bounds the wait for another node's snapshot, and then for each verifiedBytes of it.
+	verificationWaitMax = time.Hour
+	verifiedBytes       = 1 << 30
 	// skippedRoundsMax bounds the rounds between two searches for an intact replica, each of which costs a flush.
 	skippedRoundsMax = 30
 )
@@ -98,9 +99,21 @@ func (q *quorums) hasIntact(ctx context.Context, id shard.ID, statuses map[clust
 	return false
 }
 
-// verify has a node read its whole replica, as it does before it offers a snapshot.
+// verify reads a snapshot of a node's replica to its end. Making one checks only the head: the node compares its sealed
+// files with their checksums as it sends them.
 func (q *quorums) verify(ctx context.Context, node cluster.NodeID, id shard.ID) error {
-	ctx, cancel := context.WithTimeout(ctx, verificationMax)
-	defer cancel()
-	return q.peers.At(node).TakeSnapshot(ctx, id, nil, func(outbound.ShardSnapshot, io.Reader) error { return nil })
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(verificationWaitMax, func() { cancel(context.DeadlineExceeded) })
+	defer stalled.Stop()
+	return q.peers.At(node).TakeSnapshot(ctx, id, nil, func(_ outbound.ShardSnapshot, data io.Reader) error {
+		for {
+			stalled.Reset(verificationWaitMax)
+			if _, err := io.CopyN(io.Discard, data, verifiedBytes); err == io.EOF { //nolint:errorlint // only the plain one
+				return nil
+			} else if err != nil {
+				return err
+			}
+		}
+	})
 }
