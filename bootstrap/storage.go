@@ -29,6 +29,8 @@ type shardStorage interface {
 	MemtableBytes() int64
 }
 
+var _ fileStorage = (*duckdb.Store)(nil)
+
 // fileStorage is the part of shardStorage that only storage on disk has.
 type fileStorage interface {
 	ingest.Files
