@@ -76,13 +76,22 @@ func (s *Store) withRetries(
 	defer s.evictDuplicates(running)
 	replaced := false
 	for n := 1; ; n++ {
-		once := outbound.NewMemoryScope(memory)
-		open, err := s.usableShards(shards)
-		if err == nil {
-			err = run(running, open, once, read.Attempt{PerFile: replaced, Hold: n == failure.AttemptsMax})
+		how := read.Attempt{PerFile: replaced, Hold: n == failure.AttemptsMax}
+		attempt := func(open []read.Shard) error {
+			once := outbound.NewMemoryScope(memory)
+			err := run(running, open, once, how)
+			if err != nil {
+				once.Release()
+			}
+			return err
 		}
-		if err != nil {
-			once.Release()
+		open, err := s.usableShards(shards)
+		switch {
+		case err != nil:
+		case how.Hold:
+			err = attempt(open)
+		default:
+			err = besideCommits(open, attempt)
 		}
 		replaced = replaced || errors.Is(err, failure.ErrReplaced)
 		if !errors.Is(err, failure.ErrReplaced) && !errors.Is(err, read.ErrRewritten) || n == failure.AttemptsMax {

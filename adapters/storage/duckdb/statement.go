@@ -2,6 +2,7 @@ package duckdb
 
 import (
 	"context"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/head"
@@ -15,6 +16,9 @@ import (
 func (s *Store) Stream(
 	ctx context.Context, from read.From, text func() (string, []any), add func(engine.DataChunk) error,
 ) error {
+	if slices.ContainsFunc(from.Shards, isCommitting) {
+		return errCommitting
+	}
 	if from.Sealed != nil {
 		r, _ := from.Shards[0].(*replica)
 		text, args := text()

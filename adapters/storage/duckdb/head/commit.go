@@ -26,7 +26,8 @@ type Change struct {
 }
 
 // Commit is the only way in which the content of a head changes. It runs write in a transaction, publishes the new
-// runs, makes a checkpoint and measures the file. Readers wait only for the end of the transaction.
+// runs, makes a checkpoint and measures the file. If it removes rows, readers of the file wait for the end of the
+// transaction, in which DuckDB usually makes the checkpoint already.
 func (w Writer) Commit(ctx context.Context, l session.Lease, write func() (Change, error)) error {
 	return w.withUndo(ctx, l, func() error {
 		var done Change

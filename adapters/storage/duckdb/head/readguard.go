@@ -17,7 +17,8 @@ import (
 // A reader calls current, takes its memtable view and the list of runs, and runs its statements. If unchanged then
 // returns false, the statements may have seen two states of the file, and the reader retries with a new view. After a
 // few attempts it calls hold, which delays such commits until it is done; it holds several shards in ascending order.
-// Readers therefore wait only for a commit, and commits wait only for readers that called hold.
+// Readers therefore wait only for a commit, and commits wait only for readers that called hold. A reader that runs no
+// statement need not wait at all; see File.Committing.
 type readGuard struct {
 	commits  sync.RWMutex  // locked while a commit removes rows
 	sequence atomic.Uint64 // odd while a commit removes rows
@@ -133,6 +134,21 @@ func (f *File) Watch(hold bool) (now read.Rows, release func()) {
 // Unchanged implements read.Shard.
 func (f *File) Unchanged(then read.Rows) bool {
 	return f.guard.unchanged(then.Removals) && f.guard.indexes.Load() == then.Indexes
+}
+
+// Committing is Watch for a reader that will not wait, and reports whether a commit is removing rows. If so, the reader
+// must run no statement, and checks UnchangedSinceCommitting.
+func (f *File) Committing() (now read.Rows, isCommitting bool) {
+	now.Removals = f.guard.sequence.Load()
+	now.Changes = f.guard.changes.Load()
+	now.Indexes = f.guard.indexes.Load()
+	return now, now.Removals%2 == 1
+}
+
+// UnchangedSinceCommitting is Unchanged, except that the commit which was running may have ended.
+func (f *File) UnchangedSinceCommitting(then read.Rows) bool {
+	now, _ := f.Committing()
+	return now.Removals <= then.Removals+1 && now.Changes == then.Changes && now.Indexes == then.Indexes
 }
 
 // ReadUnchanged calls attempt until no rows were removed from the file meanwhile. The last one delays such commits.
