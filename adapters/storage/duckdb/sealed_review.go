@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -99,7 +100,7 @@ func (r *replica) reviewFile(ctx context.Context, f shardfile.FileRuns) error {
 	err := r.sourceOf(f.Runs).EachLiveDay(ctx, func(run *shardfile.Run, unmasked, all shardfile.DayTotal) {
 		metrics.Add(*run, all.Metric)
 		tally.Add(all, unmasked.Bytes)
-		if unmasked.Samples < all.Samples && r.isOfUsers(all.Metric) {
+		if unmasked.Samples < all.Samples && r.isOfUsers(all.Metric, run.Masks) {
 			hasDeleted = true
 		}
 	})
@@ -116,4 +117,12 @@ func (r *replica) reviewFile(ctx context.Context, f shardfile.FileRuns) error {
 	remains.HasDeleted = hasDeleted
 	r.sealed.reviews.set(f, cutoffs, remains)
 	return r.head.ListMetrics(metrics)
+}
+
+// isOfUsers reports whether a masked metric is not one of the cluster's state. Once it is removed, only its masks tell.
+func (r *replica) isOfUsers(id catalog.MetricID, masks []*shardfile.Mask) bool {
+	if series := r.table.Series(); series.HasMetric(id) {
+		return !series.Name(id).IsClusterState()
+	}
+	return slices.ContainsFunc(masks, func(m *shardfile.Mask) bool { return m.Deletes && slices.Contains(m.Metrics, id) })
 }

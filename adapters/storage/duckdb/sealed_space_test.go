@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // newMixedShard returns a shard with one sealed file of four days. In each, the metric debug has the given number of
@@ -127,6 +129,39 @@ func TestRemovedMetricLeavesTheDiskAndReturns(t *testing.T) {
 	s.restart()
 	s.expectDropped(0)
 	s.check(1, 0, 0, 0, 0, 0, 0, 100)
+}
+
+// TestEndOfStateRewritesNoSealedFile deletes all of a metric, which is removed before its deletion is flushed.
+func TestEndOfStateRewritesNoSealedFile(t *testing.T) {
+	t.Parallel()
+	f := func(name string, end int64, wantKept bool) {
+		t.Helper()
+		s := &sealedShard{T: t, node: newNode(t, duckdb.Options{SealBytes: daySealBytes})}
+		s.start()
+		appendNoise(t, s.Store, name, 0, 10)
+		for day := range int64(2) {
+			appendNoise(t, s.Store, "cpu", day, daySamples)
+			s.flush()
+		}
+		s.compact()
+		before := s.files()
+		_, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: named(t, name).Metric(), Range: between(t, 0, end)})
+		must(t, err)
+		_, err = s.RemoveEmptySeries(t.Context(), 0)
+		must(t, err)
+		s.flush()
+		compactFully(t, s.Store, true)
+		if isKept := slices.Equal(s.files(), before); isKept != wantKept || len(before) != 1 {
+			t.Errorf("%s until %d: the sealed files were %v and are %v", name, end, before, s.files())
+		}
+		if isErased, obstacle := s.CheckErased(); !isErased {
+			t.Errorf("%s until %d is not erased: %v", name, end, obstacle)
+		}
+	}
+	for _, end := range []int64{shardfile.HourMicros, shardfile.DayMicros} {
+		f(metric.AlertStateName, end, true)
+		f("orders", end, false)
+	}
 }
 
 func TestErasureNamesItsObstacle(t *testing.T) {

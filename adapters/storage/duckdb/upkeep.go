@@ -2,12 +2,9 @@ package duckdb
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -19,7 +16,7 @@ func (s *Store) Upkeep() (u cluster.Upkeep) {
 		u.SealedFiles += len(state.Sealed)
 		for _, f := range state.Sealed {
 			u.SealedBytes += f.File.Bytes
-			if r.awaitsErasure(f) {
+			if f.AwaitsErasure() {
 				u.EraseBacklogBytes += f.File.Bytes
 			}
 		}
@@ -35,7 +32,7 @@ func (s *Store) CheckErased() (isErased bool, obstacle error) {
 	for _, r := range s.open() {
 		state := s.stateOf(r)
 		for _, f := range state.Sealed {
-			if !r.awaitsErasure(f) {
+			if !f.AwaitsErasure() {
 				continue
 			}
 			obstacle = r.erasureObstacle(state, f)
@@ -61,24 +58,4 @@ func (r *replica) erasureObstacle(state plan.State, f plan.SealedFile) error {
 			"%sit is too full to rewrite a file of shard %d; free at least %d MiB", prefix, r.id, lacking>>20+1))
 	}
 	return nil
-}
-
-// awaitsErasure reports whether a sealed file may still hold samples that users have deleted.
-func (r *replica) awaitsErasure(f plan.SealedFile) bool {
-	return (f.NeedsReview || f.HasDeleted) && r.deletesUsersSamples(f.FileRuns)
-}
-
-// isOfUsers reports whether a metric is not one of the cluster's state. One that was removed may have been either.
-func (r *replica) isOfUsers(id catalog.MetricID) bool {
-	series := r.table.Series()
-	return !series.HasMetric(id) || !series.Name(id).IsClusterState()
-}
-
-// deletesUsersSamples reports whether a mask of a file concerns a metric of users.
-func (r *replica) deletesUsersSamples(f shardfile.FileRuns) bool {
-	return slices.ContainsFunc(f.Runs, func(run shardfile.Run) bool {
-		return slices.ContainsFunc(run.Masks, func(m *shardfile.Mask) bool {
-			return m.Deletes && slices.ContainsFunc(m.Metrics, r.isOfUsers)
-		})
-	})
 }

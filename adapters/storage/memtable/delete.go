@@ -32,6 +32,8 @@ type deletion struct {
 	// series has Tombstone.Series by metric. They are nil for every metric or for none.
 	series map[catalog.MetricID][]catalog.SeriesID
 	before []int64 // for lowered cut-offs: the old ones by metric, else TimestampMin
+	// isOfState is set if all its metrics hold the cluster's own state. They may be removed before the flush.
+	isOfState bool
 }
 
 // of returns the tombstone of a metric, if the deletion affects it.
@@ -125,6 +127,8 @@ type Erasure struct {
 	Metrics  []catalog.MetricID // ascending; at least one
 	Series   []catalog.SeriesID // ascending; nil: all series of Metrics
 	From, To int64
+	// IsOfState is set if the cluster has deleted its own state. Such samples need not leave the disk.
+	IsOfState bool
 }
 
 // Erasures returns the samples that a flush of generations must delete from the file, in no particular order.
@@ -162,11 +166,13 @@ func Erasures(generations []*Generation) (all []Erasure) {
 // addTo adds the deletion, unsorted, to erasures. Deletions of listed series share an erasure if their times are equal,
 // since each erasure scans the rows of its metrics.
 func (d *deletion) addTo(all []Erasure) []Erasure {
-	x := Erasure{From: d.from, To: d.to}
+	x := Erasure{From: d.from, To: d.to, IsOfState: d.isOfState}
 	for id, series := range d.series {
 		x.Metrics, x.Series = append(x.Metrics, id), append(x.Series, series...)
 	}
-	at := slices.IndexFunc(all, func(o Erasure) bool { return o.Series != nil && o.From == x.From && o.To == x.To })
+	at := slices.IndexFunc(all, func(o Erasure) bool {
+		return o.Series != nil && o.From == x.From && o.To == x.To && o.IsOfState == x.IsOfState
+	})
 	if x.Series == nil || at < 0 {
 		return append(all, x)
 	}

@@ -196,7 +196,9 @@ func (t *Table) Remove(r *Removal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.mu.catalog
+	d.isOfState = true
 	for id, series := range d.series {
+		d.isOfState = d.isOfState && c.Series().Name(id).IsClusterState()
 		if series == nil {
 			c.DeleteEvicted(id, r.from, r.to, r.metrics[id].emptied)
 		} else {

@@ -40,6 +40,9 @@ func (f SealedFile) HasDeletions() bool {
 	})
 }
 
+// AwaitsErasure reports whether the file may still hold samples that users have deleted.
+func (f SealedFile) AwaitsErasure() bool { return (f.NeedsReview || f.HasDeleted) && f.HasDeletions() }
+
 // rewritable returns the sealed files, or none for a while after a failure. A file that cannot be read would otherwise
 // be first in every plan, and the head would grow.
 func (p planner) rewritable() []SealedFile {

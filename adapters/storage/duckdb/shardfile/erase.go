@@ -183,7 +183,7 @@ func (e *eraser) applyTombstones(all []memtable.Erasure) error {
 		}
 		removals = append(removals, removal{
 			spans: metric.Coalesce(spans, 0), where: ofSeries(x.Metrics, x.Series),
-			mask: &Mask{Metrics: x.Metrics, Series: x.Series, Deletes: true},
+			mask: &Mask{Metrics: x.Metrics, Series: x.Series, Deletes: !x.IsOfState},
 		})
 		spans = nil
 	}
@@ -235,7 +235,11 @@ func (e *eraser) erase(removals ...removal) error {
 		})
 		from := e.source(ends, x.where.text, x.where.args...)
 		choose := func([]Chunk) (choice, error) { return choice{spans: x.spans}, nil }
-		if err := e.removeFrom(from, choose, deleting); err != nil {
+		why := deleting
+		if x.mask != nil && !x.mask.Deletes {
+			why = endingState
+		}
+		if err := e.removeFrom(from, choose, why); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,9 @@ func (e *eraser) maskWindows(s metric.Interval, m *Mask) {
 		if r.File == nil || !s.Overlaps(r.times()) {
 			continue
 		}
-		e.eraseMoved(r, m)
+		if m.Deletes {
+			e.eraseMoved(r, m)
+		}
 		if r.isWithin(s) && r.isAffectedBy(m) {
 			e.addMask(r, m)
 		}

@@ -32,6 +32,7 @@ type purpose uint8
 
 const (
 	deleting purpose = iota
+	endingState // of the cluster itself
 	replacingSamples
 )
 

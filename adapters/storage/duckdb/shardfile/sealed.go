@@ -48,7 +48,8 @@ func (f *Sealed) EachMetric() iter.Seq[catalog.MetricID] {
 type Mask struct {
 	Metrics []catalog.MetricID `json:"metrics"`          // ascending; at least one
 	Series  []catalog.SeriesID `json:"series,omitempty"` // ascending; nil: all series of Metrics
-	// Deletes is set if the samples were deleted, and not only moved to the head or replaced.
+	// Deletes is set if the samples must leave the disk. It is not if they were only moved to the head or replaced, or
+	// are the cluster's own state.
 	Deletes bool `json:"deletes,omitempty"`
 }
 
