@@ -19,7 +19,7 @@ const backlogPoll = 2 * time.Second
 func (c *factory) flush() *cobra.Command {
 	return c.clientCommand(&cobra.Command{
 		Use: "flush", Short: "flush recent samples to the shard files on all nodes",
-		Long: "It also waits until due samples are sealed, and deleted ones are erased from sealed files. " +
+		Long: "It also waits until due samples are sealed, and deleted ones are erased from the shard files. " +
 			"That has no time limit as long as the backlog falls.",
 	}, func(ctx context.Context, s *session) error { return runFlush(ctx, s, backlogPoll) })
 }

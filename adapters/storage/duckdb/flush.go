@@ -91,7 +91,9 @@ func (r *replica) writeCut(
 		if done.Masked {
 			r.sealed.markUntidy()
 		}
-		return head.Change{Runs: done.Runs, Effect: effectOfFlush(done, frozen)}, err
+		return head.Change{
+			Runs: done.Runs, Effect: effectOfFlush(done, frozen), HasDeletion: memtable.HaveUsersDeletion(frozen),
+		}, err
 	})
 	if err != nil {
 		return err

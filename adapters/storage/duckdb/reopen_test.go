@@ -78,9 +78,10 @@ func TestReadErrorWhileOpening(t *testing.T) {
 func TestFailedSwapKeepsOldFile(t *testing.T) {
 	var failAt, left atomic.Int64
 	n := newNode(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1).WithFault(func(statement string) string {
+		usesFile := !strings.HasPrefix(statement, "SET") && statement != "ROLLBACK"
 		if strings.HasPrefix(statement, "DETACH") && strings.HasSuffix(statement, "_new") {
 			left.Store(failAt.Load())
-		} else if !strings.HasPrefix(statement, "SET") && left.Add(-1) == 0 {
+		} else if usesFile && left.Add(-1) == 0 {
 			return readFailure
 		}
 		return ""
@@ -89,7 +90,7 @@ func TestFailedSwapKeepsOldFile(t *testing.T) {
 	open(t, s, 0)
 	fill(t, s, 0, 3, 1000, 1)
 	fill(t, s, 0, 3, 1000, 2)
-	for failAt.Store(1); failAt.Load() < 20 && s.CompactionTotals().Rewrites == 0; failAt.Add(1) {
+	for failAt.Store(1); failAt.Load() < 30 && s.CompactionTotals().Rewrites == 0; failAt.Add(1) {
 		want := shardFile(n, 0, "1.duckdb")
 		if _, err := s.Compact(t.Context(), 0, true); err == nil {
 			want = shardFile(n, 0, "2.duckdb")

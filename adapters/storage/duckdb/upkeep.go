@@ -26,16 +26,11 @@ func (s *Store) Upkeep() (u cluster.Upkeep) {
 	return u
 }
 
-// CheckErased reports whether no sealed file holds deleted samples. If some do and maintenance can rewrite none of
-// them, it returns the reason.
+// CheckErased reports whether no file holds samples that users have deleted. If some do and maintenance can rewrite
+// none of them, it returns the reason.
 func (s *Store) CheckErased() (isErased bool, obstacle error) {
 	for _, r := range s.open() {
-		state := s.stateOf(r)
-		for _, f := range state.Sealed {
-			if !f.AwaitsErasure() {
-				continue
-			}
-			obstacle = r.erasureObstacle(state, f)
+		for _, obstacle = range r.erasureObstacles(s.stateOf(r)) {
 			if obstacle == nil {
 				return false, nil
 			}
@@ -44,18 +39,38 @@ func (s *Store) CheckErased() (isErased bool, obstacle error) {
 	return obstacle == nil, obstacle
 }
 
-// erasureObstacle returns why a file cannot be rewritten, or nil.
-func (r *replica) erasureObstacle(state plan.State, f plan.SealedFile) error {
+// erasureObstacles returns for each file with deleted samples why it cannot be rewritten, or nil.
+func (r *replica) erasureObstacles(state plan.State) (all []error) {
+	if state.Head.HasDeleted {
+		var damage *fault.Error
+		if d := r.head.Damage(); d != nil {
+			damage = d.Fault(r.id)
+		}
+		all = append(all, r.erasureObstacle(damage, state.HeadBytesLacking()))
+	}
+	for _, f := range state.Sealed {
+		switch bad, isBad := r.sealed.bad.get(f.File); {
+		case !f.AwaitsErasure():
+		case f.NeedsReview:
+			all = append(all, nil)
+		case f.HasFailed && isBad:
+			all = append(all, r.erasureObstacle(bad.err, 0))
+		default:
+			all = append(all, r.erasureObstacle(nil, state.BytesLacking(f)))
+		}
+	}
+	return all
+}
+
+// erasureObstacle returns the error for a file that is damaged or whose copy lacks disk space, and otherwise nil.
+func (r *replica) erasureObstacle(damage *fault.Error, bytesLacking int64) error {
 	const prefix = "deleted samples are still on the disk, because "
-	bad, isBad := r.sealed.bad.get(f.File)
-	switch lacking := state.BytesLacking(f); {
-	case f.NeedsReview:
-		return nil
-	case f.HasFailed && isBad:
-		return bad.err.WithKindAndMessage(fault.Corrupt, prefix+bad.err.Message()+"; repair or delete those days")
-	case lacking > 0:
+	switch {
+	case damage != nil:
+		return damage.WithKindAndMessage(fault.Corrupt, prefix+damage.Message()+"; repair or delete those days")
+	case bytesLacking > 0:
 		return failure.ErrDiskFull.WithKindAndMessage(fault.DiskFull, fmt.Sprintf(
-			"%sit is too full to rewrite a file of shard %d; free at least %d MiB", prefix, r.id, lacking>>20+1))
+			"%sit is too full to rewrite a file of shard %d; free at least %d MiB", prefix, r.id, bytesLacking>>20+1))
 	}
 	return nil
 }

@@ -23,6 +23,8 @@ const (
 type Change struct {
 	Runs   []shardfile.Run // all of the shard
 	Effect Effect
+	// HasDeletion is set if it applies a user's deletion, whose samples stay in the file until a Rewrite.
+	HasDeletion bool
 }
 
 // Commit is the only way in which the content of a head changes. It runs write in a transaction, publishes the new
@@ -35,10 +37,18 @@ func (w Writer) Commit(ctx context.Context, l session.Lease, write func() (Chang
 			if done, err = write(); err != nil {
 				return err
 			}
+			if done.HasDeletion && !w.unerased.Load() {
+				if err := shardfile.MarkUnerased(ctx, l.Conn, w.catalog); err != nil {
+					return err
+				}
+			}
 			return shardfile.LoadMetrics(ctx, l.Conn, w.catalog, done.Runs, w.Runs())
 		}, func(commit func() error) error { return w.commitGuarded(ctx, done, commit) })
 		if err != nil {
 			return fmt.Errorf("write: %w", err)
+		}
+		if done.HasDeletion {
+			w.unerased.Store(true)
 		}
 		ctx := context.WithoutCancel(ctx) // A checkpoint that fails detaches the file.
 		if err := shardfile.Checkpoint(ctx, l.Conn, w.catalog); err != nil {

@@ -74,6 +74,7 @@ type File struct {
 	extents  atomic.Pointer[cachedExtent]
 	durable  atomic.Uint64 // see Durable
 	openings atomic.Uint64 // see Openings
+	unerased atomic.Bool   // see plan.Head.HasDeleted
 
 	// The disk space, as in plan.Head.
 	space       atomic.Pointer[plan.Space]
@@ -168,7 +169,7 @@ func (f *File) State() plan.Head {
 	return plan.Head{
 		Space: f.Space(), Format: f.Format(), NeedsReopening: f.NeedsReopening(),
 		IsDamaged: damage != nil, DamagedWindows: damage.Spans(),
-		IsReleased: f.released.Load(), PunchedBytes: f.punched.Load(),
+		IsReleased: f.released.Load(), PunchedBytes: f.punched.Load(), HasDeleted: f.unerased.Load(),
 		EndedSeries: f.endedSeries.Load(), Series: *f.series.Load(),
 		SinceRewrite: time.Since(time.Unix(0, f.rewrittenAt.Load())),
 	}

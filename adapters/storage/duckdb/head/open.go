@@ -140,8 +140,13 @@ func (f *File) attachFile(ctx context.Context, l session.Lease) (format shardfil
 	)
 }
 
-// loadRuns measures the attached file and publishes its runs.
+// loadRuns measures the attached file, and publishes its runs and whether it holds deleted samples.
 func (f *File) loadRuns(ctx context.Context, l session.Lease) error {
+	isUnerased, err := shardfile.IsUnerased(ctx, l.Conn, f.catalog)
+	if err != nil {
+		return err
+	}
+	f.unerased.Store(isUnerased)
 	runs, err := shardfile.LoadRuns(ctx, l.Conn, f.catalog)
 	if err != nil {
 		return err

@@ -100,12 +100,29 @@ func (p planner) rewriteHead() Step { return stepIf(p.wantsHeadRewrite(p.Head.Sp
 
 // wantsHeadRewrite reports whether a head with the given space is rewritten now.
 func (p planner) wantsHeadRewrite(space Space) bool {
+	if p.wantsHeadErased() {
+		return true
+	}
 	freeBytesMin := p.RewriteFreeBytesMin
 	if p.Head.Format >= shardfile.FormatSealed {
 		freeBytesMin += spareSeals * p.SealBytes
 	}
 	isDue := p.mode == Requested || p.Head.SinceRewrite >= rewriteInterval
 	return isDue && space.isWasteful(freeBytesMin) && p.CanCopyHead()
+}
+
+// wantsHeadErased reports whether the head is rewritten for a user's deletion. Only a requested flush pays for that. If
+// statements have kept the last copy from replacing the file, the next one waits for a commit or for its interval.
+func (p planner) wantsHeadErased() bool {
+	h := p.Head
+	isDue := p.mode == Requested && h.HasDeleted && (!h.Busy || h.SinceRewrite >= rewriteInterval)
+	return isDue && !h.IsDamaged && p.HeadBytesLacking() == 0
+}
+
+// HeadBytesLacking returns how much more free disk space the erasure of the head needs. Its copy may use the reserve,
+// since it gives the space back.
+func (s State) HeadBytesLacking() int64 {
+	return max(0, s.Head.Used()+s.Disk.ReserveBytes/reserveDivisor-s.Disk.FreeBytes)
 }
 
 // CanCopyHead reports whether the head is intact and a rewritten one fits on the disk.

@@ -48,6 +48,7 @@ type Head struct {
 	NeedsReopening bool
 	IsDamaged      bool             // it has bad blocks
 	DamagedWindows metric.Intervals // as far as they are known
+	HasDeleted     bool             // its dead rows or free blocks may hold samples that a user has deleted
 	IsReleased     bool             // the file system has got back the space of all removed rows
 	PunchedBytes   int64            // its free bytes when they last became holes
 	SinceRewrite   time.Duration

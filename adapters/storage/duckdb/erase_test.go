@@ -1,0 +1,109 @@
+package duckdb_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// secret is the value of a sample that is deleted. No encoding shortens it.
+const secret = 731_906.428_571_903_7
+
+// newShardWithSecret returns a shard whose head has the secret in a series of a metric, which is then deleted.
+func newShardWithSecret(t *testing.T, o duckdb.Options, name string) *sealedShard {
+	t.Helper()
+	s := &sealedShard{T: t, node: newNode(t, o)}
+	s.start()
+	key := name + `{customer="c1042"}`
+	must(t, s.Append(t.Context(), 0, outbound.Columns{
+		Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{1_000_000}, Values: []float64{secret},
+	}))
+	appendNoise(t, s.Store, "cpu", 0, 50*daySamples)
+	s.flush()
+	_, err := s.Delete(t.Context(), 0, outbound.Deletion{
+		Metric: named(t, name).Metric(), Keys: []string{key}, Range: between(t, 0, shardfile.DayMicros),
+	})
+	must(t, err)
+	s.flush()
+	return s
+}
+
+// checkSecret compares what CheckErased says, and whether a file of the shard has the secret.
+func (s *sealedShard) checkSecret(wantErased bool) {
+	s.Helper()
+	paths, err := filepath.Glob(shardFile(s.node, 0, "*"))
+	must(s.T, err)
+	var holders []string
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		must(s.T, err)
+		if bytes.Contains(content, binary.LittleEndian.AppendUint64(nil, math.Float64bits(secret))) {
+			holders = append(holders, filepath.Base(path))
+		}
+	}
+	if isErased, _ := s.CheckErased(); isErased != wantErased || (holders == nil) != wantErased {
+		s.Fatalf("CheckErased=%v, and %v have the secret, want it erased: %v", isErased, holders, wantErased)
+	}
+}
+
+func TestRequestedFlushErasesTheHead(t *testing.T) {
+	t.Parallel()
+	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	s.compact()
+	s.checkSecret(false)
+	s.restart()
+	s.checkSecret(false)
+
+	other := &sealedShard{T: t, node: newNode(t, duckdb.Options{})}
+	other.start()
+	manifest, _, err := move(t.Context(), s.Store, other.Store, 0)
+	must(t, err)
+	s.ReleaseSnapshot(0, manifest)
+	_, err = other.InstallSnapshot(t.Context(), 0, manifest)
+	must(t, err)
+	other.checkSecret(false)
+	compactFully(t, other.Store, true)
+	other.checkSecret(true)
+
+	compactFully(t, s.Store, true)
+	s.checkSecret(true)
+	s.restart()
+	s.checkSecret(true)
+	if steps := compactFully(t, s.Store, true); s.CompactionTotals().Rewrites > 0 {
+		t.Errorf("the head was rewritten again, in %d steps", steps)
+	}
+	s.check(0, 50*daySamples)
+}
+
+func TestEndOfStateRewritesNoHead(t *testing.T) {
+	t.Parallel()
+	s := newShardWithSecret(t, duckdb.Options{}, metric.AlertStateName)
+	compactFully(t, s.Store, true)
+	if isErased, _ := s.CheckErased(); !isErased || s.CompactionTotals().Rewrites > 0 {
+		t.Errorf("CheckErased=%v after %+v, want true without a rewrite", isErased, s.CompactionTotals())
+	}
+}
+
+func TestErasureOfTheHeadMayUseTheReserve(t *testing.T) {
+	t.Parallel()
+	disk := &freeSpace{}
+	disk.Store(math.MaxInt64)
+	s := newShardWithSecret(t, duckdb.Options{Disk: disk}, "spend")
+	disk.Store(duckdb.DiskFreeBytesMinDefault / 4)
+	compactFully(t, s.Store, true)
+	if _, obstacle := s.CheckErased(); obstacle == nil || !strings.Contains(obstacle.Error(), "too full") {
+		t.Errorf("the obstacle is %v, want the full disk", obstacle)
+	}
+	disk.Store(duckdb.DiskFreeBytesMinDefault)
+	compactFully(t, s.Store, true)
+	s.checkSecret(true)
+}
