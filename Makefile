@@ -254,8 +254,8 @@ bench: bench-basic bench-peers bench-shapes bench-everyday bench-failover bench-
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
 .PHONY: bench-basic
-bench-basic: build # measure single requests beside etcd (apt install etcd-server), and during flushes and a seal
-	$(GO) run ./tests/bench -shapes basic -etcd etcd $(BENCH)
+bench-basic: build $(PEER) # measure single requests beside etcd (apt install etcd-server), heavy panels and flushes
+	$(GO) run ./tests/bench -shapes basic -etcd etcd -peer $(PEER) $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
@@ -50,8 +52,24 @@ func (metricsAPI) count(ctx context.Context, client *node.Client) (int64, error)
 	return result.Aggregations.Count, err
 }
 
-// measureBasic measures single requests on one system after the other, and then their latency during maintenance.
+// measureBasic measures single requests on one system after the other: alone, beside panels, and during maintenance.
 func measureBasic(ctx context.Context, o options, folder string, out io.Writer) error {
+	for _, part := range []struct {
+		name    string
+		measure func(context.Context, options, string, io.Writer) error
+	}{{"requests", measureAlone}, {"panels", measurePanels}, {"flushes", measureMaintenance}} {
+		if o.chosen != "" && !slices.Contains(strings.Split(o.chosen, ","), part.name) {
+			continue
+		}
+		if err := part.measure(ctx, o, folder, out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureAlone prints the throughput, cost and latency of single requests.
+func measureAlone(ctx context.Context, o options, folder string, out io.Writer) error {
 	o.peer = "" // It acknowledges writes before they are durable.
 	chosen := append(o.singleNodes(), o.threeNodes()...)
 	if o.etcd != "" {
@@ -70,7 +88,7 @@ func measureBasic(ctx context.Context, o options, folder string, out io.Writer) 
 			return fmt.Errorf("%s: %w", one.name, err)
 		}
 	}
-	return measureMaintenance(ctx, o, folder, out)
+	return nil
 }
 
 // measureRequests prints a row for each number of connections.

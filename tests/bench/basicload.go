@@ -18,13 +18,17 @@ type basicLoad struct {
 	urls    []string
 	api     basicAPI
 	written int64
+	isPeer  bool // whose count lags, and is not checked
 }
 
 // newBasicLoad writes a first sample, so that readers find one.
 func newBasicLoad(ctx context.Context, s *system) (*basicLoad, error) {
-	l := &basicLoad{urls: s.urls, api: metricsAPI{}, written: 1}
-	if s.isEtcd {
+	l := &basicLoad{urls: s.urls, api: metricsAPI{}, written: 1, isPeer: s.peer}
+	switch {
+	case s.isEtcd:
 		l.api = etcdAPI{}
+	case s.peer:
+		l.api = peerAPI{}
 	}
 	client := node.NewClient(s.urls[0], 1)
 	defer client.Close()
@@ -45,14 +49,17 @@ const latencyHeadings = "\t| write, p99 ms \t| latest, p99 ms \t| aggregate, p99
 
 // String returns the cells below latencyHeadings.
 func (l basicLatencies) String() string {
-	p99 := func(all []time.Duration) string {
-		if len(all) == 0 {
-			return unknown
-		}
-		slices.Sort(all)
-		return formatFigure(float64(all[len(all)*99/100]) / milliseconds)
+	return fmt.Sprintf("\t| %s \t| %s \t| %s \t|",
+		percentile(l.write, 99), percentile(l.latest, 99), percentile(l.aggregate, 99))
+}
+
+// percentile returns a cell in milliseconds. It sorts all.
+func percentile(all []time.Duration, percent int) string {
+	if len(all) == 0 {
+		return unknown
 	}
-	return fmt.Sprintf("\t| %s \t| %s \t| %s \t|", p99(l.write), p99(l.latest), p99(l.aggregate))
+	slices.Sort(all)
+	return formatFigure(float64(all[len(all)*percent/100]) / milliseconds)
 }
 
 // run sends requests for as long as during takes.
@@ -99,7 +106,7 @@ func (l *basicLoad) check(ctx context.Context) error {
 	client := node.NewClient(l.urls[0], 1)
 	defer client.Close()
 	count, err := l.api.count(ctx, client)
-	if err == nil && count != l.written {
+	if err == nil && count != l.written && !l.isPeer {
 		err = fmt.Errorf("%d writes are stored, expected %d", count, l.written)
 	}
 	return err

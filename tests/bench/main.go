@@ -90,7 +90,8 @@ func main() {
 	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
 	flag.StringVar(&o.chosen, "ask", "",
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
-			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; empty: all")
+			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; "+
+			"of the shape basic, some of requests,panels,flushes; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
