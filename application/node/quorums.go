@@ -109,7 +109,11 @@ func (q *quorums) verify(ctx context.Context, node cluster.NodeID, id shard.ID) 
 	return q.peers.At(node).TakeSnapshot(ctx, id, nil, func(_ outbound.ShardSnapshot, data io.Reader) error {
 		for {
 			stalled.Reset(verificationWaitMax)
-			if _, err := io.CopyN(io.Discard, data, verifiedBytes); err == io.EOF { //nolint:errorlint // only the plain one
+			if _, err := io.CopyN(
+				io.Discard,
+				data,
+				verifiedBytes,
+			); err == io.EOF { //nolint:errorlint // only the plain one
 				return nil
 			} else if err != nil {
 				return err

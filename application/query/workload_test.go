@@ -73,7 +73,9 @@ func TestOnlyALongSearchForTheLatestValueWaitsForASlot(t *testing.T) {
 		synctest.Wait()
 
 		request := inbound.LatestRequest{Metric: cpu(t)}
-		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Return(metric.Sample{}, true, nil)
+		r.store.EXPECT().
+			Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+			Return(metric.Sample{}, true, nil)
 		if _, err := r.Latest(t.Context(), request); err != nil {
 			t.Errorf("a brief search: %v", err)
 		}

@@ -27,7 +27,10 @@ func measureMaintenance(ctx context.Context, o options, folder string, out io.Wr
 	_, _ = fmt.Fprintln(out, "\n| system \t| shards \t| during \t| seconds "+latencyHeadings)
 	_, _ = fmt.Fprintln(out, "|---\t|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for _, count := range []int{shards, 1} {
-		o.environment = []string{fmt.Sprintf("SHARDS=%d", count), "ENDED_SERIES_PER_SHARD_MAX=0"} // as in the shape history
+		o.environment = []string{
+			fmt.Sprintf("SHARDS=%d", count),
+			"ENDED_SERIES_PER_SHARD_MAX=0",
+		} // as in the shape history
 		for _, one := range o.singleNodes() {
 			if err := o.withSystems(ctx, folder, []starter{one}, func(t *trial) error {
 				return t.flushRepeatedly(ctx, count, out)

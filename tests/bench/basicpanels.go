@@ -124,7 +124,10 @@ func (p *panel) requests(seed uint64) func() scrape.Request {
 		var request prompb.WriteRequest
 		for host := range panelSeries {
 			series := prompb.TimeSeries{
-				Labels: []prompb.Label{{Name: "__name__", Value: "cpu_seconds"}, {Name: "host", Value: historyHost(host)}},
+				Labels: []prompb.Label{
+					{Name: "__name__", Value: "cpu_seconds"},
+					{Name: "host", Value: historyHost(host)},
+				},
 			}
 			for at := from; at.Before(from.Add(time.Hour)); at = at.Add(panelInterval) {
 				value := math.Round((at.Sub(begin).Seconds()+random.Float64())*100) / 100

@@ -19,13 +19,16 @@ func TestQueriesOfMemoryDoNotWaitForACommit(t *testing.T) {
 	f := func(name string, cacheBytes int64, wantStored uint64, commit func(*duckdb.Store) error) {
 		var isArmed atomic.Bool
 		begun, resume := make(chan struct{}), make(chan struct{})
-		o := duckdb.Options{CacheBytesMax: cacheBytes}.WithRewriteFrom(math.MaxInt64).WithFault(func(text string) string {
-			if text == "COMMIT" && isArmed.CompareAndSwap(true, false) {
-				close(begun)
-				<-resume
-			}
-			return ""
-		})
+		o := duckdb.Options{
+			CacheBytesMax: cacheBytes,
+		}.WithRewriteFrom(math.MaxInt64).
+			WithFault(func(text string) string {
+				if text == "COMMIT" && isArmed.CompareAndSwap(true, false) {
+					close(begun)
+					<-resume
+				}
+				return ""
+			})
 		s := start(t, newNode(t, o))
 		open(t, s, 0)
 		open(t, s, 1)

@@ -124,5 +124,8 @@ func (r *replica) isOfUsers(id catalog.MetricID, masks []*shardfile.Mask) bool {
 	if series := r.table.Series(); series.HasMetric(id) {
 		return !series.Name(id).IsClusterState()
 	}
-	return slices.ContainsFunc(masks, func(m *shardfile.Mask) bool { return m.Deletes && slices.Contains(m.Metrics, id) })
+	return slices.ContainsFunc(
+		masks,
+		func(m *shardfile.Mask) bool { return m.Deletes && slices.Contains(m.Metrics, id) },
+	)
 }

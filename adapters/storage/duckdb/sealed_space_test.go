@@ -145,7 +145,11 @@ func TestEndOfStateRewritesNoSealedFile(t *testing.T) {
 		}
 		s.compact()
 		before := s.files()
-		_, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: named(t, name).Metric(), Range: between(t, 0, end)})
+		_, err := s.Delete(
+			t.Context(),
+			0,
+			outbound.Deletion{Metric: named(t, name).Metric(), Range: between(t, 0, end)},
+		)
 		must(t, err)
 		_, err = s.RemoveEmptySeries(t.Context(), 0)
 		must(t, err)

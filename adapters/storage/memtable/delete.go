@@ -124,7 +124,10 @@ func CutoffsLowered(generations []*Generation) bool {
 
 // HaveUsersDeletion reports whether a user has deleted samples during generations.
 func HaveUsersDeletion(generations []*Generation) bool {
-	return slices.ContainsFunc(deletionsOf(generations), func(d deletion) bool { return d.before == nil && !d.isOfState })
+	return slices.ContainsFunc(
+		deletionsOf(generations),
+		func(d deletion) bool { return d.before == nil && !d.isOfState },
+	)
 }
 
 // Erasure says which samples a flush deletes from a file: those of Metrics from From to To, both included.

@@ -102,7 +102,10 @@ type chunkRef struct {
 func (g *segmentBuilder) add(p *shardfile.Chunk) {
 	n := g.pageFor(chunkBytes + len(p.Data))
 	begin := len(g.pages[n])
-	page := binary.LittleEndian.AppendUint64(g.pages[n], uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))))
+	page := binary.LittleEndian.AppendUint64(
+		g.pages[n],
+		uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))),
+	)
 	page = chunk.AppendTo(binary.AppendUvarint(page, uint64(p.Gen)), p.Data)
 	g.pages[n] = page
 	g.bytes += len(page) - begin

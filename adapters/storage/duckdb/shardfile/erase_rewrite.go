@@ -31,8 +31,8 @@ type choice struct {
 type purpose uint8
 
 const (
-	deleting purpose = iota
-	endingState // of the cluster itself
+	deleting    purpose = iota
+	endingState         // of the cluster itself
 	replacingSamples
 )
 
