@@ -195,6 +195,7 @@ func TestTotalsAreNoHeader(t *testing.T) {
 	f("Service,EC2,S3|,4,7", "stop --time Service")
 	f("Service,EC2,S3|Summe,4,7|Average,2,3.5", "stop --time Service")
 	f("Costs|Service,EC2,S3|Total,0,0", "stop --time Service")
+	f("Service,EC2,S3|,h,h|Total,4,7", "stop --time Service")
 	f("Month,2024,2025|Total,4,7", "stop --time Month")
 	f(",EC2,S3|Total,4,7", "stop --value EC2,S3")
 	f("Total,4,7", "line 1 has totals instead of names; expected a line with the names of the columns first")
@@ -207,7 +208,7 @@ func TestTotalsAreNoHeader(t *testing.T) {
 	o := options(t)
 	for _, o.Times = range [][]string{{"Service"}, nil} {
 		o.Values = []string{"EC2"}
-		got, notes := read("Service,EC2\nTotal 2025,4\n2025-11-01,1.5\n2025-11-02,2.5\n", o)
+		got, notes := read("Service,EC2\n2 days in all,4\n2025-11-01,1.5\n2025-11-02,2.5\n", o)
 		if want := "2025-11-01T00:00 m 1.5\n2025-11-02T00:00 m 2.5"; got != want || notes.Untimed.Line != 2 {
 			t.Errorf("got %q and %+v, want %q and line 2", got, notes.Untimed, want)
 		}

@@ -25,6 +25,7 @@ type layout struct {
 	written   []string // the same, untrimmed
 	line      int      // of the header
 	dataLine  int      // the first with data, if totals precede it, or if any row does and the user has named the time
+	totalLine int      // of the totals right below the header, or 0
 	isEmpty   bool     // at most a row of units follows the header
 	annotated bool     // with lines such as #datatype, as InfluxDB 2 writes them
 	types     []string // of the columns, if it is annotated
@@ -116,7 +117,7 @@ func layoutOf(head string, o Options) (best layout, err error) {
 		best.dataLine = own[first].line
 	}
 	if hasTotals {
-		own = own[1:]
+		best.totalLine, own = own[0].line, own[1:]
 	}
 	for _, r := range own {
 		if !best.comments.isComment(r) && (!o.SkipText || !isTextLine(r.cells)) {

@@ -86,7 +86,7 @@ func checkTotals(read []row, at int) error {
 	for i, r := range slices.Backward(read[:at]) {
 		isWide := filled(r.cells) >= max(filled(read[at].cells), 2) ||
 			(r.names()[0] == "" && filled(r.cells)+1 >= filled(read[at].cells))
-		if isWide && !evidenceOfTotals(read, i).isLikely() && (r.hasOnlyNames() || e.hasLabel) {
+		if isWide && !isUnits(r.cells) && !evidenceOfTotals(read, i).isLikely() && (r.hasOnlyNames() || e.hasLabel) {
 			choices := headerChoices(read, i)
 			if !e.addsUp && !slices.ContainsFunc(read[at].names()[1:], isNoInteger) && !read[at].repeatsName() {
 				choices = append(choices, headerChoices(read, at)...) // They may be the numbers of sensors.
@@ -120,5 +120,6 @@ func headerChoices(read []row, at int) []guess.Choice {
 
 // isAboveData reports whether a row before the first one with data lacks a time, as one with totals does.
 func (t *table) isAboveData(line int, time string) bool {
-	return line < t.dataLine && (!strings.ContainsAny(time, "0123456789") || totalLabels.MatchString(time))
+	isTotal := totalLabels.MatchString(time) || (line == t.totalLine && !isFigure(time))
+	return line < t.dataLine && (isTotal || !strings.ContainsAny(time, "0123456789"))
 }
