@@ -38,6 +38,7 @@ func TestManualShowsShippedBalancer(t *testing.T) {
 type traffic struct {
 	*production
 	balancer     string
+	inFlightMax  int          // without a bound, a busy machine would never catch up with the requests
 	values       atomic.Int64 // each write has its own
 	acknowledged sync.Map
 	rejected     sync.Map // by 507
@@ -66,7 +67,7 @@ func (c *traffic) request(ctx context.Context, isWrite bool) error {
 // always is the grace of an event during which any request may fail.
 const always = time.Hour
 
-// during sends 20 requests a second while an event happens, and for 10 s after it. Only those within grace may fail.
+// during sends up to 20 requests a second during an event, and for 10 s after it. Only those within grace may fail.
 func (c *traffic) during(name string, grace time.Duration, event func()) {
 	var (
 		requests                   sync.WaitGroup
@@ -79,9 +80,12 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 		c.t.Logf("%s: %d of %d requests failed, %d of them writes", name, failed.Load(), sent.Load(), failedWrites.Load())
 	}()
 	began := time.Now()
+	inFlight := make(chan struct{}, c.inFlightMax)
 	requests.Go(func() {
 		for fleet.Pause(ctx, 50*time.Millisecond) == nil {
+			inFlight <- struct{}{}
 			requests.Go(func() {
+				defer func() { <-inFlight }()
 				at, isWrite := time.Since(began), sent.Add(1)%2 == 0
 				if err := c.request(context.WithoutCancel(ctx), isWrite); err != nil {
 					failed.Add(1)
@@ -122,7 +126,7 @@ func (p *production) balance(later ...int) *traffic {
 			t.Log(balancer.Log())
 		}
 	})
-	c := &traffic{production: p, balancer: p.url(9)}
+	c := &traffic{production: p, balancer: p.url(9), inFlightMax: 2}
 	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
 	return c
 }
@@ -147,6 +151,7 @@ func TestBalancer(t *testing.T) {
 	}
 	p := newProduction(t, "", 3)
 	c := p.balance()
+	c.inFlightMax = 200 // Requests that a frozen node holds must not delay the others.
 	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
 	c.during("kill", 5*time.Second, p.service(2).Kill)
 	c.during("return", 0, func() { p.run("start_nodes 10.0.0.2 && await_healthy 10.0.0.2") })

@@ -112,6 +112,7 @@ func replaceWorkers(p *production) {
 		ssh root@10.0.0.6 raftmetrics 2>&1 | grep 'CONTROL_HOSTS is set'`)
 	c := p.balance(4, 5, 6)
 	c.during("a worker becomes a control node", 0, func() {
+		c.takeOut(4)
 		p.follow(membershipGuide, "Workers among control nodes")
 		p.awaitReplicas(1, 1, 1, 1, 1, 1)
 	})
