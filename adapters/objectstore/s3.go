@@ -103,7 +103,9 @@ func credentialsOf(o Options) (*credentials.Credentials, error) {
 	case o.AccessKeyID == "" && o.SecretAccessKey == "" && o.InstanceCredentials:
 		// The transport for S3 discards the response to a PUT, in which EC2 returns its session token (IMDSv2).
 		client := &http.Client{Timeout: o.StallTimeout}
-		return credentials.New(role{&credentials.IAM{Client: client, Endpoint: o.MetadataEndpoint, Region: o.Region}}), nil
+		return credentials.New(
+			role{&credentials.IAM{Client: client, Endpoint: o.MetadataEndpoint, Region: o.Region}},
+		), nil
 	}
 	return nil, invalidURL("s3:// needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
 		"or neither and S3_INSTANCE_CREDENTIALS=true")

@@ -37,7 +37,8 @@ func DiskFull(free, least int64) string {
 	if free >= least {
 		return ""
 	}
-	return fmt.Sprintf("the disk of DATA_DIR has %s free, less than the %s that must stay free", size(free), size(least))
+	return fmt.Sprintf("the disk of DATA_DIR has %s free, less than the %s that must stay free",
+		size(free), size(least))
 }
 
 // LacksSpace describes what full disks mean for writes. own is the result of DiskFull for this node.

@@ -227,7 +227,12 @@ func TestDiskFull(t *testing.T) {
 	filler := filepath.Join(n.Dir, "filler")
 	fill(t, filler, smallDiskBytes-leftBytes)
 	awaitProblem(t, n, "disk_full")
-	if a, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", `{"metric_name":"full","value":1}`); err != nil ||
+	if a, err := n.Client.Do(
+		t.Context(),
+		http.MethodPost,
+		"/metrics",
+		`{"metric_name":"full","value":1}`,
+	); err != nil ||
 		a.Status != http.StatusCreated {
 		t.Errorf("write through the full node: %d %s %v, want 201", a.Status, a.Body, err)
 	}

@@ -77,7 +77,13 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 	defer func() {
 		cancel()
 		requests.Wait()
-		c.t.Logf("%s: %d of %d requests failed, %d of them writes", name, failed.Load(), sent.Load(), failedWrites.Load())
+		c.t.Logf(
+			"%s: %d of %d requests failed, %d of them writes",
+			name,
+			failed.Load(),
+			sent.Load(),
+			failedWrites.Load(),
+		)
 	}()
 	began := time.Now()
 	inFlight := make(chan struct{}, c.inFlightMax)

@@ -100,7 +100,9 @@ func startPods(t *testing.T, firstVolume string, secret ...string) []*node.Proce
 			volume = t.TempDir()
 		}
 		environment := append([]string{
-			"DATA_DIR=" + volume, "BIND_ADDR=127.0.0.1", "PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:],
+			"DATA_DIR=" + volume,
+			"BIND_ADDR=127.0.0.1",
+			"PORT=" + addresses[i][strings.LastIndexByte(addresses[i], ':')+1:],
 		}, secret...)
 		for _, line := range set.environment(pod) {
 			if !strings.HasPrefix(line, "PROMETHEUS_CONFIG=") { // tests/discovery runs that file
@@ -130,7 +132,7 @@ func startPods(t *testing.T, firstVolume string, secret ...string) []*node.Proce
 	return nodes
 }
 
-// TestKubernetesLayout starts the pods, lets each make backups, and restores them as deploy/kubernetes-restore.yaml does.
+// TestKubernetesLayout starts the pods, lets each make backups, and restores them as kubernetes-restore.yaml does.
 func TestKubernetesLayout(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()

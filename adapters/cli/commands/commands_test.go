@@ -492,8 +492,8 @@ Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+
 		"ID   NODE  CALLER   STARTED              TOOK  SAMPLES READ  QUERY\nr-1  a     grafana  2026-01-02 03:04:05  "+
 			"1.5s  -             /aggregate?metric=cpu&where=value>90&from=2026-01-01T00:00:00Z", "GET /queries")
 	f.expect("queries --slow -o csv", 0,
-		"id,node,started,took,samples_read,query,caller\nrule-1,a,2026-01-02T03:04:05Z,1500,7,rule at 2026-01-02T03:04:00Z: "+
-			"load + 1 > 5,", "GET /queries")
+		"id,node,started,took,samples_read,query,caller\nrule-1,a,2026-01-02T03:04:05Z,1500,7,"+
+			"rule at 2026-01-02T03:04:00Z: load + 1 > 5,", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
 	f.expect("queries end", 2, "unknown command")
 }

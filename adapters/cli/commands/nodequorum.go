@@ -153,7 +153,10 @@ func (p progress) obstaclesToStop(node string) obstacles {
 	}
 	for i, s := range p.now.Shards {
 		// During a move, either the departing or the new replica votes. A learner does not yet.
-		voters := slices.DeleteFunc(slices.Clone(s.Replicas), func(r replicaResponse) bool { return r.Role == "learner" })
+		voters := slices.DeleteFunc(
+			slices.Clone(s.Replicas),
+			func(r replicaResponse) bool { return r.Role == "learner" },
+		)
 		ofReplica := func(r replicaResponse) string { return p.replicaObstacle(i, r) }
 		reasons := p.quorumObstacles(voters, min(len(voters), s.placed()), node, ofReplica)
 		if slices.Contains(reasons, tooFewVoters) {

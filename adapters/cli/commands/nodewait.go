@@ -105,7 +105,11 @@ func (w *nodeWaiter) fetch(ctx context.Context, s *session) (*replicationRespons
 	var err error
 	if w.node == "" {
 		var h healthResponse
-		h, err = fetchJSON[healthResponse](ctx, s, client.Request{Path: "/health", Accept: http.StatusServiceUnavailable})
+		h, err = fetchJSON[healthResponse](
+			ctx,
+			s,
+			client.Request{Path: "/health", Accept: http.StatusServiceUnavailable},
+		)
 		w.node = h.NodeID
 	}
 	var c replicationResponse

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// described returns a cluster with one shard, which has committed up to an index. Each description is the name of a node
-// and how it differs from a healthy one with a replica. The first leads, and the first three are the meta group.
+// described returns a cluster with one shard, which has committed up to an index. Each description names a node, and
+// how it differs from a healthy one with a replica. The first leads, and the first three are the meta group.
 func described(commit uint64, descriptions ...string) *replicationResponse {
 	c := &replicationResponse{Shards: []shardResponse{{}}}
 	for i, description := range descriptions {
