@@ -116,10 +116,11 @@ func (p *production) balance(later ...int) *traffic {
 	p.client.Transport.(*http.Transport).DisableKeepAlives = false //nolint:errcheck // newProduction has set it
 	t.Cleanup(p.client.CloseIdleConnections)
 	config, secure := balancerBlocks(t)
+	var servers strings.Builder
 	for _, number := range later {
-		config += fmt.Sprintf("    server db-%d 10.0.0.%[1]d:8080\n", number)
+		fmt.Fprintf(&servers, "    server db-%d 10.0.0.%[1]d:8080\n", number)
 	}
-	config += "global\n    stats socket ipv4@10.0.0.10:8080 level admin\n"
+	config += servers.String() + "global\n    stats socket ipv4@10.0.0.10:8080 level admin\n"
 	secure = strings.NewReplacer(":443", "10.0.0.9:8080", "/etc/haproxy", p.folder).Replace(secure)
 	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
 	p.followText(substitute(t, section(t, "operations/deploy", "Load balancer with TLS"),

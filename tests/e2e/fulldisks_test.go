@@ -15,12 +15,12 @@ func fillDisksUnderLoad(p *production) {
 	p.mountDisks()
 	c := p.balance()
 	c.during("one disk is full", 0, func() {
-		p.resizeDisks(reserveBytes/2, 3)
+		p.resizeDisks(p.t.Context(), reserveBytes/2, 3)
 		p.await("raftmetrics status -o table | grep -q 'on db-3: .*writes continue'", "")
 		p.await("raftmetrics node ls -o csv | grep ^db-3 | cut -d, -f7", "0") // It leads no shard.
 	})
 	c.during("it has no byte left", 0, func() {
-		p.resizeDisks(0, 3)
+		p.resizeDisks(p.t.Context(), 0, 3)
 		p.check(fleet.Pause(p.t.Context(), 30*time.Second))
 	})
 	c.during("it is freed", 0, func() { p.freeDisks(3) })
@@ -28,7 +28,7 @@ func fillDisksUnderLoad(p *production) {
 	for _, full := range [][]int{{2, 3}, {1, 2, 3}} {
 		c.during(fmt.Sprint("the disks of ", full, " are full"), always, func() {
 			p.writeLines(1, "unwanted value=1")
-			p.resizeDisks(reserveBytes/2, full...)
+			p.resizeDisks(p.t.Context(), reserveBytes/2, full...)
 			p.awaitRejections(full)
 			p.expect(http.StatusOK, c.balancer+"/aggregate?metric=orders", p.read("token"), "")
 			p.run("raftmetrics rm unwanted --yes")
@@ -64,7 +64,7 @@ func (p *production) awaitRejections(full []int) {
 // freeDisks enlarges the disks of some machines, and waits until the cluster is healthy.
 func (p *production) freeDisks(numbers ...int) {
 	began := time.Now()
-	p.resizeDisks(8*reserveBytes, numbers...)
+	p.resizeDisks(p.t.Context(), 8*reserveBytes, numbers...)
 	p.await("raftmetrics status", "")
 	p.t.Logf("healthy %v after the disks of %v were freed", time.Since(began).Round(100*time.Millisecond), numbers)
 }

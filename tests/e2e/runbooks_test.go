@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
@@ -264,16 +265,16 @@ func (p *production) wantNoise(days int) {
 // reserveBytes is the free space below which a disk is full.
 const reserveBytes = 512 << 20
 
-// resizeDisks leaves that much space on the disks of some machines. It retries while their files outgrow the new size.
-func (p *production) resizeDisks(freeBytes int64, numbers ...int) {
+// resizeDisks leaves that much space on the disks of some machines. It retries while their files outgrow the size.
+func (p *production) resizeDisks(ctx context.Context, freeBytes int64, numbers ...int) {
 	for _, number := range numbers {
 		data := p.path(number, "var/lib/raftmetrics")
-		p.eventually(func(context.Context) error {
+		p.check(fleet.Await(ctx, time.Minute, func(context.Context) error {
 			var disk syscall.Statfs_t
 			p.check(syscall.Statfs(data, &disk))
 			size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + freeBytes
 			return syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size))
-		})
+		}))
 	}
 }
 
@@ -298,13 +299,14 @@ func freeDisk(p *production) {
 	p.run("raftmetrics flush")
 	p.awaitBackup()
 	p.eventually(func(ctx context.Context) error { // The nodes may still be deleting temporary files.
-		p.resizeDisks(reserveBytes-2<<20, p.members...)
+		p.resizeDisks(ctx, reserveBytes-2<<20, p.members...)
 		return p.attempt(ctx, example{typed: "raftmetrics status | grep disk_full && ! raftmetrics write probe=1"})
 	})
 	freeing, checking, _ := strings.Cut(section(p.t, "operations/node", "Full disk"), "\n3. ")
 	p.followText(freeing)
 	p.await("for host in $hosts; do raftmetrics write probe=1 --server https://$host:8080; done", "")
-	p.resizeDisks(4*reserveBytes, p.members...) // The test has too few samples to free as much as health needs.
+	// The test has too few samples to free as much as health needs.
+	p.resizeDisks(p.t.Context(), 4*reserveBytes, p.members...)
 	p.followText(checking)
 	p.samples -= oldDays * samplesPerDay
 }

@@ -2,8 +2,6 @@ package client
 
 import (
 	"crypto/tls"
-	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,7 +22,6 @@ func TestAdviceFitsTheCertificate(t *testing.T) {
 		}
 		server := httptest.NewUnstartedServer(http.NotFoundHandler())
 		server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
-		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		server.StartTLS()
 		defer server.Close()
 		trusting := certs.Client(t, nil, authority)
