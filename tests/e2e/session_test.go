@@ -133,11 +133,11 @@ func TestSession(t *testing.T) {
 	f("demo", `Stored 28922 samples`)
 	f("ls --top", `METRIC +SERIES\ndemo_cpu_utilization +4\n`)
 	f("query demo_request_count --agg sum --window 1h --since 3d",
-		`(?s)┤.*└┬.*■ sum of demo_request_count.*SUM\n *\d+\n`)
+		`(?s)┤.*└┬.*windows of 1h.*■ sum of demo_request_count.*SUM\n *\d+\n`)
 	f("query demo_cpu_utilization --by instance --since 7d", `(?s)■ 24ae8d.*INSTANCE +AVG +MIN +MAX +COUNT\n24ae8d`)
 	f("query demo_request_count --agg sum,count --window 1mo --time-zone Europe/Rome",
-		`^START +SUM +COUNT\n(\d+-\d+-01 00:00:00 +\d+ +\d+\n){1,2}\n *SUM +COUNT\n`)
-	f("query cpu_usage --agg max --since 1h", `^START +MAX\n.* 75\.5\n\n *MAX\n75\.5\n`)
+		`^START +SUM +COUNT( +NOTE)?\n(\d+-\d+-01 00:00:00 +\d+ +\d+( +partial)?\n){1,2}\n *SUM +COUNT\n`)
+	f("query cpu_usage --agg max --since 1h", `^START +MAX( +NOTE)?\n.* 75\.5( +partial)?\n\n *MAX\n75\.5\n`)
 	f("promql 7 --from 2025-10-01 --to 2025-10-02 --step 1d --timezone Europe/Rome",
 		`^TIME +VALUE\n2025-10-01 00:00:00 +7\n2025-10-02 00:00:00 +7\n$`)
 	f("promql time() --since 1h", `┤`)

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -71,47 +72,89 @@ func hasFewValues(lines []show.Line) bool {
 // A few windows get rows instead of the chart.
 func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	whole := maps.Clone(query)
-	whole.Del("window")
+	if query.Has("window") || s.isSet("from") { // otherwise there are no windows, and the server rejects fill
+		whole.Del("window")
+		whole.Del("fill")
+	}
 	total, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: whole})
 	if err != nil {
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
 	s.explain(ctx, query, total)
-	keys, names := groupKeys(query), aggregations(query)
-	t := windowTable(total, keys, names)
-	if !query.Has("window") {
-		span, known, err := s.span(ctx)
+	t := windowTable(total, groupKeys(query), aggregations(query))
+	if !query.Has("window") && s.isSet("from") {
+		span, err := s.span(ctx)
 		if err != nil {
 			return err
-		}
-		if !known {
-			return t.Text(s.stdout)
 		}
 		query = maps.Clone(query)
 		query.Set("window", windowFor(span))
 	}
-	lines, from, to, err := s.lines(ctx, query, total, names[0])
-	if err != nil {
+	if query.Has("window") {
+		warnings, err := s.drawWindows(ctx, query, total, t)
+		if err != nil {
+			return err
+		}
+		total.Warnings = slices.Compact(slices.Sorted(slices.Values(append(warnings, total.Warnings...))))
+	}
+	if err := t.Text(s.stdout); err != nil {
 		return err
+	}
+	s.warn(total.warnings())
+	return nil
+}
+
+// drawWindows prints the windows of total's groups as rows or as a chart, or adds them to its table t as sparklines.
+// It returns the server's warnings about them.
+func (s *session) drawWindows(
+	ctx context.Context, query url.Values, total aggregateResponse, t *show.Table,
+) (warnings []string, err error) {
+	name := aggregations(query)[0]
+	filled := maps.Clone(query)
+	// With any fill, a window between two samples has a rate.
+	filled.Set("fill", cmp.Or(query.Get("fill"), "null"))
+	if !query.Has("hold") { // hold may belong to a later aggregation, and is rejected without it
+		filled.Set("agg", name)
+	}
+	trend, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: filled})
+	if err != nil {
+		return nil, err
+	}
+	windows := trend.windows()
+	lines := linesOf(total, trend, windows, name)
+	for i := range lines {
+		lines[i].Name = cmp.Or(lines[i].Name, name+" of "+query.Get("metric"))
 	}
 	switch {
 	case hasFewValues(lines):
-		if err := s.printWindows(ctx, query); err != nil {
-			return err
-		}
+		err = s.printWindows(ctx, query)
 	case len(lines) > show.LinesMax:
-		t.Columns = append(t.Columns, names[0]+"_over_time")
+		t.Columns = append(t.Columns, name+"_over_time")
 		for i := range t.Rows {
 			t.Rows[i] = append(t.Rows[i], show.Spark(lines[i].Values, sparkColumns))
 		}
-	case len(lines) > 0:
-		if chart := show.Chart(lines, from, to, s.zone, cli.Columns(s.stdout)); chart != "" {
-			if err := s.outf("%s\n", chart); err != nil {
-				return err
-			}
+	case len(windows) > 0:
+		chart := show.Chart(lines, windows[0].Start, windows[len(windows)-1].End, s.zone, cli.Columns(s.stdout),
+			describeWindows(query.Get("window"), windows))
+		if chart != "" {
+			err = s.outf("%s\n", chart)
 		}
 	}
-	return t.Text(s.stdout)
+	return trend.Warnings, err
+}
+
+// describeWindows names the width of a chart's windows, and those that are cut.
+func describeWindows(width string, windows []windowResponse) string {
+	text := "windows of " + width
+	switch first, last := windows[0].Partial, windows[len(windows)-1].Partial; {
+	case first && last:
+		return text + ", the first and last partial"
+	case first:
+		return text + ", the first partial"
+	case last:
+		return text + ", the last partial"
+	}
+	return text
 }
 
 // printWindows prints a row for each group and window, and an empty line.
@@ -122,57 +165,44 @@ func (s *session) printWindows(ctx context.Context, query url.Values) error {
 	}
 	t := windowTable(windows, groupKeys(query), aggregations(query))
 	t.Zone = s.zone
+	markPartial(t, windows)
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
 	return s.outf("")
 }
 
-// lines returns a line for each group of total, in order.
-func (s *session) lines(
-	ctx context.Context, query url.Values, total aggregateResponse, name string,
-) (lines []show.Line, from, to time.Time, err error) {
-	query = maps.Clone(query)
-	query.Set("fill", "null")
-	query.Set("agg", name)
-	query.Del("top") // the groups may have changed
-	trend, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
-	if err != nil {
-		return nil, from, to, err
-	}
-	starts := map[int64]int{} // the index of each window in the lines
-	for _, g := range trend.all() {
+// windows returns each window that a group has, in order.
+func (a aggregateResponse) windows() []windowResponse {
+	byStart := map[int64]windowResponse{}
+	for _, g := range a.all() {
 		for _, w := range g.Windows {
-			starts[w.Start.Unix()] = 0
-			if w.End.After(to) {
-				to = w.End
-			}
+			byStart[w.Start.UnixMicro()] = w
 		}
 	}
-	for i, start := range sortedKeys(starts) {
-		starts[start] = i
-		if i == 0 {
-			from = time.Unix(start, 0)
-		}
-	}
-	trends := map[string][]float64{}
+	return slices.SortedFunc(maps.Values(byStart), compareStarts)
+}
+
+func compareStarts(a, b windowResponse) int { return a.Start.Compare(b.Start) }
+
+// linesOf returns a line for each group of total, in order, with trend's values of an aggregation in windows. The line
+// of a group that has left the ranking since is empty.
+func linesOf(total, trend aggregateResponse, windows []windowResponse, name string) (lines []show.Line) {
+	trends := map[string][]windowResponse{}
 	for _, g := range trend.all() {
-		values := slices.Repeat([]float64{math.NaN()}, len(starts))
-		for _, w := range g.Windows {
-			if v := w.Aggregations[name]; v != nil {
-				values[starts[w.Start.Unix()]] = *v
-			}
-		}
-		trends[g.name()] = values
+		trends[g.name()] = g.Windows
 	}
 	for _, g := range total.all() {
-		line := show.Line{Name: g.name(), Values: trends[g.name()]}
-		if line.Name == "" {
-			line.Name = name + " of " + query.Get("metric")
+		line := show.Line{Name: g.name(), Values: slices.Repeat([]float64{math.NaN()}, len(windows))}
+		for _, w := range trends[line.Name] {
+			if v := w.Aggregations[name]; v != nil {
+				i, _ := slices.BinarySearchFunc(windows, w, compareStarts)
+				line.Values[i] = *v
+			}
 		}
 		lines = append(lines, line)
 	}
-	return lines, from, to, nil
+	return lines
 }
 
 // name returns the values of the group's tags.
@@ -184,22 +214,19 @@ func (g groupResponse) name() string {
 	return strings.Join(values, ", ")
 }
 
-// span returns the length of the requested time range, if it is known.
-func (s *session) span(ctx context.Context) (span time.Duration, known bool, err error) {
+// span returns the length of a time range that has a start.
+func (s *session) span(ctx context.Context) (time.Duration, error) {
 	if since, err := aggregate.ParseWindow(strings.TrimPrefix(s.flags.since, "-")); err == nil {
-		return time.Duration(since.Width()) * time.Microsecond, true, nil
-	}
-	if !s.isSet("from") {
-		return 0, false, nil
+		return time.Duration(since.Width()) * time.Microsecond, nil
 	}
 	from, err := s.parseTime(ctx, "from", s.flags.from)
 	if err != nil {
-		return 0, true, err
+		return 0, err
 	}
 	if s.isSet("to") {
 		to, err := s.parseTime(ctx, "to", s.flags.to)
-		return to.Time().Sub(from.Time()), true, err
+		return to.Time().Sub(from.Time()), err
 	}
 	now, err := s.Now(ctx)
-	return now.Sub(from.Time()), true, err
+	return now.Sub(from.Time()), err
 }

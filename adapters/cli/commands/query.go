@@ -2,7 +2,9 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,16 +24,20 @@ const watchIntervalFloor = 100 * time.Millisecond
 type (
 	aggregateResponse struct {
 		groupResponse
-		Groups []groupResponse `json:"groups"`
+		Groups    []groupResponse `json:"groups"`
+		HeldShare float64         `json:"held_share"`
+		Warnings  []string        `json:"warnings"`
 	}
 	groupResponse struct {
 		Tags         map[string]string   `json:"tags"`
 		Aggregations map[string]*float64 `json:"aggregations"`
-		Windows      []struct {
-			Start        time.Time           `json:"start"`
-			End          time.Time           `json:"end"`
-			Aggregations map[string]*float64 `json:"aggregations"`
-		} `json:"windows"`
+		Windows      []windowResponse    `json:"windows"`
+	}
+	windowResponse struct {
+		Start        time.Time           `json:"start"`
+		End          time.Time           `json:"end"`
+		Aggregations map[string]*float64 `json:"aggregations"`
+		Partial      bool                `json:"partial"`
 	}
 )
 
@@ -41,6 +47,18 @@ func (a aggregateResponse) all() []groupResponse {
 		return []groupResponse{a.groupResponse}
 	}
 	return a.Groups
+}
+
+// heldShareMax is the share of time after the last samples of series above which a result gets a warning.
+const heldShareMax = 0.1
+
+// warnings returns those of the server, and one if the result rests on series that may have ended.
+func (a aggregateResponse) warnings() []string {
+	if a.HeldShare <= heldShareMax {
+		return a.Warnings
+	}
+	return append(slices.Clip(a.Warnings), fmt.Sprintf("%.0f%% of the time lies after the last sample of a series, "+
+		"and counts with that value; --hold 15m or --hold forever says how long a value holds", 100*a.HeldShare))
 }
 
 // addRangeFlags adds --from and --to.
@@ -136,9 +154,14 @@ func (c *factory) query() *cobra.Command {
 		"with -o csv: write days as 2025-11-27, and other times without an offset, which spreadsheets read as dates")
 	flags.StringVar(&o.by, "by", "", "group by these comma-separated `tags`")
 	flags.String("top", "", "with --by: only this `number` of groups, those with the greatest values")
+	flags.String("bottom", "", "like --top, for the `number` of groups with the least values")
+	flags.String("fill", "", "also return empty windows, with this `value`: null, 0 or previous")
+	flags.String("hold", "", "for time_avg, integral and duration: the longest `duration` for which a value holds, "+
+		"or forever; default: until the next sample, and a day after the last")
 	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
 	flags.StringVar(&o.watch, "watch", "", "repeat the query at this `interval`, such as 2s, until Ctrl-C")
 	cli.CompleteFlag(cmd, "agg", cli.CompleteList(cli.CompleteValues(aggregationNames...)))
+	cli.CompleteFlag(cmd, "fill", cli.CompleteValues("null", "0", "previous"))
 	cli.CompleteFlag(cmd, "by", cli.CompleteList(c.completeTagKeys()))
 	c.addFilterFlags(cmd)
 	return c.tableCommand(cmd, o.run)
@@ -157,7 +180,7 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 		return err
 	}
 	query.Set("metric", s.args[0])
-	s.forward(query, "agg", "window", "timezone", "top")
+	s.forward(query, "agg", "window", "timezone", "top", "bottom", "fill", "hold")
 	if s.isSet("by") {
 		query.Set("group_by", o.by)
 	}
@@ -197,6 +220,9 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 		func(a aggregateResponse) *show.Table {
 			t := windowTable(a, groupKeys(query), aggregations(query))
 			t.Zone = s.zone
+			if s.flags.output != formatCSV { // programs expect the same columns for every range
+				markPartial(t, a)
+			}
 			if o.spreadsheet {
 				t.CSVTimeLayout = spreadsheetLayout(query.Get("window"))
 			}
@@ -206,6 +232,7 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
 	s.explain(ctx, query, response)
+	s.warn(response.warnings())
 	return nil
 }
 
@@ -253,6 +280,27 @@ func windowTable(a aggregateResponse, keys, names []string) *show.Table {
 		}
 	}
 	return t
+}
+
+// markPartial adds a column to the windowTable of a response, if the range or now cuts one of its windows.
+func markPartial(t *show.Table, a aggregateResponse) {
+	var notes []string
+	for _, g := range a.all() {
+		for _, w := range g.Windows {
+			note := ""
+			if w.Partial {
+				note = "partial"
+			}
+			notes = append(notes, note)
+		}
+	}
+	if !slices.Contains(notes, "partial") {
+		return
+	}
+	t.Columns = append(t.Columns, "note")
+	for i, note := range notes {
+		t.Rows[i] = append(t.Rows[i], note)
+	}
 }
 
 func tagCells(g groupResponse, keys []string) []any {

@@ -37,3 +37,28 @@ func TestSQLTablesAreVerbatim(t *testing.T) {
 		t.Errorf("%s%s, want all digits and the warning", out, errs)
 	}
 }
+
+func TestCutWindowsAndWarnings(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{"GET /aggregate": `{"held_share":0.42,"warnings":["too\u001bmany"],
+		"windows":[{"start":"2025-10-01T00:00:00Z","aggregations":{"integral":7}},
+		{"start":"2025-10-02T00:00:00Z","aggregations":{"integral":3},"partial":true}]}`}}
+	const line = "query watts --agg integral --window 1d --fill 0 --hold 2d --by room --bottom 2 --since 1mo -o "
+	const request = "GET /aggregate?agg=integral&bottom=2&fill=0&from=-1mo&group_by=room&hold=2d&metric=watts&window=1d"
+	f.results["GET /series"] = `{"tag_keys":["room"]}`
+	for form, want := range map[string]string{
+		"table": "2025-10-01 00:00:00         7\n      2025-10-02 00:00:00         3  partial\n",
+		"csv":   "room,start,integral\n,2025-10-01T00:00:00Z,7\n,2025-10-02T00:00:00Z,3\n",
+	} {
+		code, out, errs := f.run(strings.Fields(line + form)...)
+		if code != 0 || !strings.HasSuffix(out, want) || f.requests[0] != request {
+			t.Errorf("%s: exit code %d after %s\n%s%s, want\n%s", form, code, f.requests, out, errs, want)
+		}
+		if !strings.HasPrefix(errs, "too\ufffdmany\n42% of the time") || !strings.Contains(errs, "--hold") {
+			t.Errorf("%s: the warnings are %q", form, errs)
+		}
+	}
+	f.results["GET /aggregate"] = `{"held_share":0.01,"aggregations":{"integral":7}}`
+	if _, _, errs := f.run("query", "watts", "--agg", "integral"); errs != "" {
+		t.Errorf("a small share has the warning %q", errs)
+	}
+}

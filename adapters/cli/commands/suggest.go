@@ -154,6 +154,7 @@ func (s *session) isEmpty(ctx context.Context, query url.Values, a aggregateResp
 	}
 	query = maps.Clone(query)
 	query.Set("agg", "count")
+	query.Del("hold")
 	counted, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
 	return err == nil && counted.isZero()
 }

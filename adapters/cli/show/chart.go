@@ -31,7 +31,8 @@ var colors = [LinesMax]asciigraph.AnsiColor{
 }
 
 // Chart draws at most LinesMax lines over a time range, columns wide. Times are shown in zone; nil means UTC.
-func Chart(lines []Line, from, to time.Time, zone *time.Location, columns int) string {
+// The caption begins with notes.
+func Chart(lines []Line, from, to time.Time, zone *time.Location, columns int, notes ...string) string {
 	if zone == nil {
 		zone = time.UTC
 	}
@@ -59,7 +60,7 @@ func Chart(lines []Line, from, to time.Time, zone *time.Location, columns int) s
 		asciigraph.Height(chartHeight), asciigraph.Width(max(columns-axisColumns, chartHeight)),
 		asciigraph.SeriesColors(colors[:len(lines)]...), asciigraph.SeriesLegends(names...),
 		asciigraph.YAxisValueFormatter(axisFormat(lowest, highest)),
-		asciigraph.Caption("times in "+zone.String()),
+		asciigraph.Caption(strings.Join(append(slices.Clip(notes), "times in "+zone.String()), "; ")),
 		asciigraph.XAxisRange(float64(from.Unix()), float64(to.Unix())), asciigraph.XAxisTickCount(ticks),
 		asciigraph.XAxisValueFormatter(func(at float64) string {
 			return time.Unix(int64(at), 0).In(zone).Format(layout)
