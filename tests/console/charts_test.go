@@ -211,7 +211,12 @@ func constantsAreFlat(t *testing.T, u *user) {
 			t.Errorf("the rate is %s, want %s", got, want)
 		}
 	}
-	u.wantFlat("span=15m&metric=minutely_total&agg=rate", "", 3, 0)
+	for _, window := range []string{"auto", "10s"} {
+		chart := u.wantFlat("span=15m&metric=minutely_total&agg=rate&window="+window, "", 3, 0)
+		if len(chart.Warnings) > 0 {
+			t.Errorf("the rate in windows of %s has the warnings %q", window, chart.Warnings)
+		}
+	}
 	// The last window has a sample of one host only.
 	u.wantFlat(fmt.Sprintf("span=15m&metric=minutely&to=%d", time.Now().Truncate(time.Minute).Unix()-55), "", 40, 0)
 	// In the last window, one host has two samples and the others have one.

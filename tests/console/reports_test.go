@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
@@ -69,6 +70,7 @@ func TestReports(t *testing.T) {
 	u.run("differences are explained", explainedDifferences)
 	u.run("missing series are counted", missingSeries)
 	u.run("SQL results are exact", exactSQL)
+	u.run("values are weighted by time", func(_ *testing.T, u *user) { timeWeighted(u, p) })
 	u.run("a dashboard keeps days and their zone", func(_ *testing.T, u *user) {
 		u.putDashboard(p, "sales", "", savedChart{"Daily", threeDays + "metric=orders&agg=sum"},
 			savedChart{"Total", twoMonths + "metric=orders&agg=sum&view=stat"},
@@ -145,6 +147,7 @@ func calendarFunctions(t *testing.T, u *user) {
 		u.wantText(fmt.Sprintf("[...document.querySelector('[name=agg]').options].find((o) => o.text === %q).value",
 			name), name)
 	}
+	everyAggregationIsTranslated(t, u)
 	u.wantCSV(twoMonths+"metric=heat&agg=series_avg", "2025-10-01T00:00:00.000+02:00,23.125")
 	u.wantCSV(twoMonths+"metric=orders&agg=sum",
 		"2025-10-01T00:00:00.000+02:00,1635064.25 2025-11-01T00:00:00.000+01:00,0.5")
@@ -161,6 +164,50 @@ func calendarFunctions(t *testing.T, u *user) {
 
 	u.visit("#/explore?from=2020&to=2025&window=1s&metric=heat&agg=series_sum")
 	u.see("more than 11,000 windows")
+}
+
+// everyAggregationIsTranslated runs each translation, which must say so if it is none.
+func everyAggregationIsTranslated(t *testing.T, u *user) {
+	t.Helper()
+	for _, name := range aggregate.AggregationNames() {
+		for _, mode := range []string{"promql", "sql"} {
+			chart := u.draw(threeDays+"metric=heat&agg="+name, mode)
+			isWeighted := name == "time_avg" || name == "integral" || name == "duration"
+			admits := strings.Contains(strings.Join(chart.Warnings, " "), "has no equivalent of "+name)
+			if len(chart.Values) == 0 || admits != isWeighted {
+				t.Errorf("%s in %s has the values %v and the warnings %q", name, mode, chart.Values, chart.Warnings)
+			}
+		}
+	}
+}
+
+// timeWeighted uses the customer whose only sample is 10, at the start of October 26.
+func timeWeighted(u *user, p *node.Process) {
+	u.wantCSV(threeDays+"metric=heat&agg=duration", fmt.Sprintf(dayRows, 2*86400, 2*90000, 2*86400))
+	u.wantCSV(threeDays+"metric=heat&agg=time_avg", fmt.Sprintf(dayRows, 20, 35, 20))
+	u.wantText(warningsText, "")
+
+	const total = threeDays + "metric=usage&filter=customer%3Dc10&agg=integral&view=table"
+	u.visit("#/explore?" + total)
+	u.see("864000", "100 % of the time lies after the last sample", "Hold says")
+	u.wantText("document.body.innerText.includes('Alert on this')", "false")
+	u.write("[name=hold]", "15m")
+	u.press(kb.Enter)
+	u.see("9000")
+	u.await("location.hash.includes('hold=15m')")
+	u.choose("agg", "count")
+	u.await("document.querySelector('[name=hold]') === null")
+	u.wantCSV(threeDays+"metric=orders&agg=sum&hold=15m", fmt.Sprintf(dayRows, 32, 12, 20))
+
+	u.putDashboard(p, "energy", "", savedChart{"Energy", total + "&hold=1h"})
+	u.visit("#/dashboards?name=energy")
+	u.see("36000")
+	u.click("Edit the dashboard")
+	u.click("Edit the panel")
+	u.write("dialog [name=hold]", "2h")
+	u.click("Save")
+	u.await("document.querySelector('dialog[open]') === null")
+	u.see("72000")
 }
 
 func plainDates(t *testing.T, u *user) {

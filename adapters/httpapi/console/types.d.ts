@@ -6,6 +6,8 @@ interface Query {
   metric: string;
   agg: string;
   by: string;
+  /** For a time-weighted function, as in /aggregate. */
+  hold: string;
   filters: string[];
   promql: string;
   sql: string;

@@ -5,14 +5,25 @@
 import { request, url } from "./api.js";
 import { isLocal } from "./calendar.js";
 import { duration } from "./format.js";
-import { followsWindows, isAcrossSeries, isAggregate, labelOf } from "./functions.js";
+import { followsWindows, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
 import { isRelative } from "./range.js";
 import { filterParameters } from "./request.js";
 import { measureSpacing, spacingOf } from "./spacing.js";
-import { translatedView } from "./translate.js";
+import { hasTranslation, translatedView } from "./translate.js";
 import { calendar, widthOf, windowOf } from "./windows.js";
 
 const ofSteps = ["increase", "rate", "delta"];
+const heldShareMax = 0.1; // as in raftmetrics query
+
+/**
+ * heldCaveat returns a warning if a response rests on series that may have ended.
+ * @param {{held_share?: number}} response
+ */
+export function heldCaveat({ held_share: share = 0 }) {
+  if (share <= heldShareMax) return undefined;
+  return `${Math.round(100 * share)} % of the time lies after the last sample of a series, and counts with that ` +
+    "value. Hold says how long a value holds, such as 15m or forever.";
+}
 
 /**
  * caveatsOf returns the warnings about a query whose spacing has been measured.
@@ -28,6 +39,10 @@ export async function caveatsOf(query, signal) {
   const view = translatedView(query);
   if (view === undefined) return ofOwnWindows(query);
   if (view !== query.view) return ["This is the form's query for another view. Click its tab to translate it again."];
+  if (!hasTranslation(form)) {
+    const language = query.mode === "sql" ? "SQL" : "PromQL";
+    return [`${language} has no equivalent of ${form.agg}, so this query shows the plain values. Use the form.`];
+  }
   const reasons = (await differences(query, form, signal)).map((text) => `This differs from the form: ${text}.`);
   return isAcrossSeries(form) ? [...await ofForm(form, signal), ...reasons] : reasons;
 }
@@ -50,9 +65,9 @@ async function ofForm(query, signal) {
     return [`${metric} has samples at irregular times, and this function counts each series once. ` +
       `To include every event, choose ${agg === "series_each" ? "sum or count" : agg.replace("series_", "")}.`];
   }
-  if (query.view === "" && isAggregate(query) && (regular || agg === "rate") && widthOf(windowOf(query)) < interval) {
-    const effect = agg === "rate" ? "rates look too high" : "a value may cover only some of the series";
-    return [`The samples are ${duration(interval)} apart. In shorter windows ${effect}.`];
+  if (query.view === "" && takesSamples(query) && regular && widthOf(windowOf(query)) < interval) {
+    return [`The samples are ${duration(interval)} apart. ` +
+      "In shorter windows a value may cover only some of the series."];
   }
   return [];
 }

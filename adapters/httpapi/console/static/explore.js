@@ -16,6 +16,7 @@ import { saveChartButton } from "./savechart.js";
 import { firstSample } from "./start.js";
 import { Suggestions } from "./suggest.js";
 import { canRefresh, zoomed } from "./times.js";
+import { hasTranslation } from "./translate.js";
 import { InstantView, LinesView } from "./views.js";
 import { useZone } from "./zone.js";
 
@@ -146,7 +147,7 @@ class Explorer {
   fillDerived(requests, untranslatable = []) {
     const all = queries(this.query).filter(hasInput);
     patch(this.command, requests.map((one) => curl(one.path, one)).join("\n"));
-    const link = (query, i) => query.mode !== "sql" &&
+    const link = (query, i) => (query.mode === "form" ? hasTranslation(query) : query.mode === "promql") &&
       el("a", { href: chartRuleAddress(query) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
     const advice = ({ metric }) => el("span", { class: "soft" }, `To alert on ${metric}, choose sum, count or avg`);
     patch(this.alertLinks, all.map((query, i) => (untranslatable[i] ? advice(query) : link(query, i))));

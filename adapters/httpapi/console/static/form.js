@@ -4,7 +4,7 @@ import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
 import { afterEdit } from "./fit.js";
-import { groupedFunctions } from "./functions.js";
+import { groupedFunctions, isTimeWeighted } from "./functions.js";
 import { patch } from "./inplace.js";
 import {
   address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
@@ -14,6 +14,8 @@ import { translatedView, translation } from "./translate.js";
 import { unitChoices } from "./unit.js";
 
 const modes = { form: "Form", promql: "PromQL", sql: "SQL" };
+const holds = [{ text: "15m" }, { text: "1h" }, { text: "1d" }, { text: "forever" }];
+const suggestHolds = () => ({ start: 0, choices: holds });
 
 // form returns the fields for the queries of a chart, with suggestions for them. Fields that are rarely needed appear
 // only while the button Options is pressed, which disclosure.expanded remembers.
@@ -136,6 +138,7 @@ function choice(query, suggestions, open, called) {
   return [
     part("metric", "Metric", text("metric", { placeholder: "metric", onchange: choose }, suggestions.metrics())),
     part("function", "Function", agg),
+    isTimeWeighted(query) && part("hold", "Hold", text("hold", { placeholder: "auto" }, suggestHolds)),
     part("by", "By", text("by", { placeholder: "by tag" }, suggestions.groups(query.metric))),
     part("where", "Where", complete(filter, suggestions.filters(query.metric))),
   ];

@@ -36,6 +36,12 @@ export const isAcrossSeries = ({ mode, agg }) => mode === "form" && agg.startsWi
 // isAggregate reports whether a query runs on /aggregate.
 export const isAggregate = (query) => query.mode === "form" && !isAcrossSeries(query);
 
+// isTimeWeighted reports whether the form's function counts each value for as long as it holds.
+export const isTimeWeighted = ({ mode, agg }) => mode === "form" && ["time_avg", "integral", "duration"].includes(agg);
+
+// takesSamples reports whether a query has only the samples in each window. Others also cover the time between them.
+export const takesSamples = (query) => isAggregate(query) && query.agg !== "rate" && !isTimeWeighted(query);
+
 // followsWindows reports whether a query has a value for each window of /aggregate, dated by the window's start.
 export function followsWindows({ mode, promql }) {
   return mode === "form" || (mode === "promql" && /\$\{?__window/.test(promql));

@@ -2,7 +2,7 @@
 // Counts the series that a limit has removed from a result.
 
 import { request, url } from "./api.js";
-import { isAggregate } from "./functions.js";
+import { isAggregate, isTimeWeighted } from "./functions.js";
 import { count } from "./pager.js";
 import { iso, range } from "./range.js";
 import { chartRange, endOf, expandInstant, linesMax } from "./request.js";
@@ -39,6 +39,7 @@ export async function omissionOf(query, { shown, received, truncated }, signal) 
  */
 async function totalOf(query, signal) {
   if (!isAggregate(query)) return query.view === "" ? NaN : countSeries(expandInstant(query), endOf(query), signal);
+  if (isTimeWeighted(query)) return NaN; // also has groups without samples in the range
   const { from, to } = query.view === "" ? chartRange(query) : range(query);
   const labels = groupLabels(query).map(quoteLabel).join(",");
   return countSeries(`sum by (${labels}) (count_over_time(${selectorOf(query)}[${to - from + 1}ms]))`, to, signal);

@@ -6,6 +6,7 @@ import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
 import { promqlEditor } from "./editor.js";
 import { hasDates } from "./fit.js";
+import { isTimeWeighted } from "./functions.js";
 import { Panel, loadPanels } from "./panel.js";
 import {
   another, functions, hasInput, hasRange, moves, parseFilter, queries, queriesMax, read, spans, together, unitAfterEdit,
@@ -122,7 +123,7 @@ function queryFields(query, i, { suggestions, run, remove }) {
     sql: () => field("SQL, with $from, $to and $window", area("sql", 4)),
     form: () => el("div", { class: "fields" },
       grow(field("Metric", complete(input("metric"), suggestions.metrics()))),
-      grow(field("Function", select("agg", functions))), field("By", input("by")),
+      functionFields(query, select("agg", functions), input("hold", "auto")), field("By", input("by")),
       grow(field("Filters, one per line", area("filters", Math.max(1, query.filters.length), asLines)))),
   };
   const fields = (source[query.mode] ?? source.form)();
@@ -135,6 +136,17 @@ function queryFields(query, i, { suggestions, run, remove }) {
       grow(field("Legend", input("legend", "{{instance}}"))),
       field("Unit", unit),
       remove && el("button", { type: "button", class: "quiet", onclick: remove, "aria-label": label }, "Remove")));
+}
+
+// functionFields labels the controls of a draft's function and hold. The second shows only where it applies.
+function functionFields(draft, agg, hold) {
+  const optional = field("Hold", hold);
+  const update = () => {
+    optional.hidden = !isTimeWeighted(draft);
+  };
+  agg.addEventListener("change", update);
+  update();
+  return [grow(field("Function", agg)), optional];
 }
 
 // tieUnit resets the unit of a draft for as long as its source names other metrics than when the unit was chosen.

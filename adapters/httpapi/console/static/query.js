@@ -22,7 +22,9 @@ export const queriesMax = 8;
 
 // A chart shows one or more queries over the same time range. The fields of the first are merged into the chart's, and
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
-const queryDefaults = { mode: "form", metric: "", agg: "avg", by: "", promql: "", sql: "", unit: "", legend: "" };
+const queryDefaults = {
+  mode: "form", metric: "", agg: "avg", by: "", hold: "", promql: "", sql: "", unit: "", legend: "",
+};
 const chartDefaults = {
   span: "1h", from: "", to: "", window: "auto", refresh: "", top: "", axis: "", zone: "local",
   view: "", min: "", max: "",

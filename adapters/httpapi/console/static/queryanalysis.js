@@ -41,7 +41,7 @@ export const comparesSamples = (analysis) => analysis?.changeRanges?.includes(ma
  * @param {Analysis} [analysis] from analyzeQuery
  */
 export function addsOverTime(query, analysis) {
-  if (query.mode === "form") return ["sum", "count", "increase", "delta"].includes(query.agg);
+  if (query.mode === "form") return ["sum", "count", "increase", "delta", "integral", "duration"].includes(query.agg);
   if (query.mode === "sql") return /\b(sum|count)\(/i.test(query.sql);
   const isTotal = analysis?.totalRanges?.includes(markerSeconds) ?? false;
   return isTotal && (followsWindows(query) || !comparesSamples(analysis));

@@ -2,7 +2,7 @@
 
 import { now, url } from "./api.js";
 import { isLocal, monthsIn, runsOf, windowAt } from "./calendar.js";
-import { coversRange, followsWindows, isAcrossSeries, isAggregate } from "./functions.js";
+import { coversRange, followsWindows, isAcrossSeries, isAggregate, isTimeWeighted } from "./functions.js";
 import { addsOverTime } from "./queryanalysis.js";
 import { iso, isRelative, range } from "./range.js";
 import { parseFilter } from "./selector.js";
@@ -121,7 +121,8 @@ export function filterParameters(query) {
 // selection returns the parameters of /aggregate that do not concern time.
 function selection(query, agg) {
   const groups = query.by === "" ? [] : [["group_by", query.by], ["top", linesMax(query)]];
-  return [["metric", query.metric], ["agg", agg], ...filterParameters(query), ...groups];
+  const hold = isTimeWeighted(query) ? query.hold : "";
+  return [["metric", query.metric], ["agg", agg], ["hold", hold], ...filterParameters(query), ...groups];
 }
 
 // sqlRequest fills in $from, $to, $window and $bucket, and the variables of PromQL for promql().

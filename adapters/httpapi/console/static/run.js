@@ -2,8 +2,8 @@
 
 import { now, request } from "./api.js";
 import { partialWindows, runsMax, windowsMax } from "./calendar.js";
-import { caveatsOf } from "./caveats.js";
-import { isAggregate } from "./functions.js";
+import { caveatsOf, heldCaveat } from "./caveats.js";
+import { isAggregate, takesSamples } from "./functions.js";
 import { align, greatest, ofRows, seriesOf } from "./lines.js";
 import { distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
@@ -63,7 +63,7 @@ async function run(query, requestsOf, convert, signal) {
     const truncated = ofNode.some(isTruncation);
     const omission = await omissionOf(query, { shown: series.length, received, truncated }, signal);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission,
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, heldCaveat(response), omission,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
@@ -122,7 +122,7 @@ function linesOf(response, query, analysis) {
   const additive = addsOverTime(query, analysis);
   const common = { unit, width, partial: partialTimes(query, all, additive), additive };
   const series = greatest(all, linesMax(query)).map((one) =>
-    ({ ...one, ...common, omit: isAggregate(query) ? incomparable(one.points, query, common.partial) : [] }));
+    ({ ...one, ...common, omit: takesSamples(query) ? incomparable(one.points, query, common.partial) : [] }));
   const repeated = ({ points }) => points.length - new Map(points).size;
   const collapsed = query.mode === "sql" ? series.reduce((sum, one) => sum + repeated(one), 0) : 0;
   return { series, received: all.length, collapsed };
@@ -138,8 +138,7 @@ function partialTimes(query, series, additive) {
 }
 
 // incomparable returns those of the partial windows of an aggregate that would look like a change in a chart: one that
-// some series have no sample in, for a mean one in which some have one more of only a few, and for a rate any, since it
-// is divided by its whole width.
+// some series have no sample in, and for a mean one in which some have one more of only a few.
 function incomparable(points, query, partial) {
   const filled = points.filter(([, value, count]) => value !== null && count > 0);
   if (filled.length < 2 || addsOverTime(query)) return [];
@@ -150,7 +149,7 @@ function incomparable(points, query, partial) {
     return regular && (each < 1 || (query.agg === "avg" && count < usual && each < 4 && !Number.isInteger(each)));
   };
   return [[filled[0], filled[1]], [filled.at(-1), filled.at(-2)]]
-    .filter(([end, next]) => partial.includes(end[0]) && (query.agg === "rate" || isLopsided(end, next)))
+    .filter(([end, next]) => partial.includes(end[0]) && isLopsided(end, next))
     .map(([[time]]) => time);
 }
 

@@ -9,9 +9,19 @@ import { promDuration, widthOf, windowOf } from "./windows.js";
 
 const lookback = 5 * units.m; // within which PromQL finds the last sample of a series
 
+const translated = ["avg", "min", "max", "sum", "count", "first", "last", "stddev", "increase", "rate", "delta"];
+
+// hasTranslation reports whether PromQL and SQL have the function of the form's query.
+export const hasTranslation = ({ agg }) =>
+  agg.startsWith("series_") || translated.includes(agg) || quantileOf(agg) !== null;
+
+// plainValues returns the query that stands in for one without a translation.
+const plainValues = (query) => ({ ...query, agg: "series_each", by: "" });
+
 // promqlOf returns the PromQL for the form's query. Where PromQL cannot combine the samples of several series, as for
 // quantiles, each series stays alone.
 export function promqlOf(query) {
+  if (!hasTranslation(query)) return promqlOf(plainValues(query));
   const { agg } = query;
   const selector = selectorOf(query);
   const labels = groupLabels(query).map(quoteLabel).join(", ");
@@ -74,6 +84,7 @@ const inSQL = {
 
 // sqlOf returns the SQL for the form's query. What takes more than one aggregate function is left to promql().
 export function sqlOf(query) {
+  if (!hasTranslation(query)) return sqlOf(plainValues(query));
   const { metric, agg, filters } = query;
   const quantile = quantileOf(agg);
   const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;

@@ -63,6 +63,7 @@ const suffixes = [
 ];
 
 const perSecond = (unit) => ({ number: "persecond", bytes: "bytespersecond" })[unit] ?? "number"; // s/s has no unit
+const timesSeconds = (unit) => ({ bytespersecond: "bytes", ratio: "seconds" })[unit] ?? "number";
 const difference = (unit) => (unit === "timestamp" ? "seconds" : unit);
 
 // unitOfName returns the unit of a metric's values by Prometheus' naming conventions, which include
@@ -82,8 +83,10 @@ export function unitOf(query, analysis) {
   if (query.mode === "sql") return "number";
   if (query.mode === "promql") return unitOfExpression(analysis);
   if (query.agg.endsWith("count")) return "number";
+  if (query.agg === "duration") return "seconds";
   const unit = unitOfName(query.agg.startsWith("series_p") ? query.metric.replace(/_bucket$/, "") : query.metric);
   if (query.agg.endsWith("rate")) return perSecond(unit);
+  if (query.agg === "integral") return timesSeconds(unit);
   return ["increase", "delta", "stddev"].includes(query.agg) ? difference(unit) : unit;
 }
 

@@ -22,8 +22,7 @@ export function windowOf(query) {
   if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
   const { from, to } = range(query);
   const spacing = spacingOf(query);
-  const isRate = isAggregate(query) && query.agg === "rate"; // in a shorter window a step looks like a greater rate
-  const least = Math.max((to - from) / pointsMax(query), isRate ? Math.max(units.m, spacing.interval) : 0);
+  const least = (to - from) / pointsMax(query);
   const fits = (width) => (cutsWindows(query) ? isEven(width, spacing, to - from) : width >= spacing.interval);
   return windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
 }
