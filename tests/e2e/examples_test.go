@@ -23,6 +23,7 @@ func TestExamples(t *testing.T) {
 	t.Run("README", func(t *testing.T) { typeExamples(t, "README.md", 7) })
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
+	t.Run("Recipes", func(t *testing.T) { typeExamples(t, "docs/recipes.md", 25) })
 	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
 	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
 	t.Run("CSV", func(t *testing.T) { typeExamples(t, "docs/tutorials/csv-to-dashboard.md", 5) })
@@ -45,7 +46,7 @@ var typedDocuments = []string{
 	"docs/operations/cluster.md", "docs/operations/damage.md", "docs/operations/deploy.md",
 	"docs/operations/membership.md", "docs/operations/monitoring.md", "docs/operations/node.md",
 	"docs/operations/replication.md", "docs/operations/retention.md", "docs/operations/sizing.md",
-	"docs/operations/status.md", "docs/operations/upgrade.md",
+	"docs/operations/status.md", "docs/operations/upgrade.md", "docs/recipes.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.
@@ -137,10 +138,10 @@ func examples(document string) (all []example) {
 			typed, isCommand := strings.CutPrefix(line, "$ ")
 			text, isComment := strings.CutPrefix(line, "#")
 			switch {
-			case block[2] == "console" && !isCommand:
-				all[len(all)-1].printed += line
 			case len(all) > first && unfinished(all[len(all)-1].typed):
 				all[len(all)-1].typed += line
+			case block[2] == "console" && !isCommand:
+				all[len(all)-1].printed += line
 			case strings.TrimSpace(line) == "":
 				inResponse = false
 			case !isComment:

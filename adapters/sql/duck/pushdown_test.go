@@ -23,6 +23,7 @@ func TestPushdownRequests(t *testing.T) {
 		"SELECT DISTINCT time::DATE, local_time(time, 'Europe/Rome')::DATE FROM cpu": "[] by [] every 3600000000",
 
 		"SELECT time_bucket('14m', time) AS time FROM cpu GROUP BY 1 ORDER BY time": "[] by [] every 120000000",
+		"SELECT sum(value) FILTER (host = 'a') / 100 FROM cpu":                      "[sum sum_error] by [host] every 0",
 		"SELECT max(value) AS value FROM cpu HAVING value > 1":                      "[max] by [] every 0",
 		"SELECT count(*) FROM cpu WHERE 1e0 < value AND time >= current_date - 1":   "[count] by [] every 0 > 1",
 
@@ -87,6 +88,13 @@ func TestPushdownObstacles(t *testing.T) {
 		"SELECT (SELECT max(m.host) FROM cpu LIMIT 1) FROM (SELECT 'a' AS host) m",
 		"WITH cpu AS (SELECT 1 AS value) SELECT sum(value) FROM cpu",
 		"DESCRIBE SELECT count(*) FROM cpu",
+		"SELECT sum(value / 100) FROM cpu",
+		"SELECT sum(CASE WHEN host = 'a' THEN value END) FROM cpu",
+		"SELECT count(*) FROM cpu WHERE value BETWEEN 1 AND 9",
+		"SELECT count(*) FROM cpu WHERE local_time(time, 'Europe/Rome') >= '1970-01-01'",
+		"SELECT sum(value) FROM (FROM cpu)",
+		"SELECT stddev_pop(value) FROM cpu",
+		"SELECT arg_max(time, value) FROM cpu",
 	} {
 		s := newSource()
 		if _, err := run(t, s, text, statement.CSV); err != nil || len(s.aggregates) > 0 {
