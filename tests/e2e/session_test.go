@@ -142,7 +142,7 @@ func TestSession(t *testing.T) {
 		`^TIME +VALUE\n2025-10-01 00:00:00 +7\n2025-10-02 00:00:00 +7\n$`)
 	f("promql time() --since 1h", `┤`)
 	f("retention set 5w demo_*=3w", `(?s)METRICS +RETENTION\ndemo_\* +21d\nall others +35d`)
-	f("queries --slow", `(?s)ID +NODE +STARTED.*metric=demo_cpu_utilization`)
+	f("queries --slow", `(?s)ID +NODE +CALLER +STARTED.*metric=demo_cpu_utilization`)
 	f("verify", `(?s)SHARD +RESULT.*0 +equal +1`)
 	f("flush", `all samples are in the files`)
 
