@@ -1,0 +1,113 @@
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+)
+
+var (
+	metersBefore = flag.String("meters.before", "", "another version for BenchmarkMeters to measure")
+	metersCount  = flag.Int("meters.count", 300, "meters of BenchmarkMeters, each with a sample every 15 minutes")
+)
+
+const (
+	meterRounds = 7
+	meterYear   = "&from=2025&to=2025&timezone=Europe/Rome"
+)
+
+// meterQueries are the requests of BenchmarkMeters.
+var meterQueries = []struct{ name, query string }{
+	{"daily sum with where", "metric=watts&agg=sum&where=value>100&window=1d&group_by=meter"},
+	{"daily integral", "metric=watts&agg=integral&window=1d&group_by=meter"},
+	{"daily duration with where", "metric=watts&agg=duration&where=value>100&window=1d&group_by=meter"},
+	{"daily avg", "metric=watts&window=1d&group_by=meter"},
+	{"daily avg of the top 5", "metric=watts&window=1d&group_by=meter&top=5"},
+	{"daily increase", "metric=joules&agg=increase&window=1d&group_by=meter"},
+	{"daily rate", "metric=joules&agg=rate&window=1d&group_by=meter"},
+	{"hourly rate of all", "metric=joules&agg=rate&window=1h"},
+	{"rate of all", "metric=joules&agg=rate"},
+}
+
+// BenchmarkMeters aggregates a year of meters on a node with the memory limits of a machine of 2 GiB. It prints the
+// median CPU time of each request. Versions take turns, so that they see the same machine.
+func BenchmarkMeters(b *testing.B) {
+	nodes := []*node.Process{startMeters(b, nodetest.Binary())}
+	if *metersBefore != "" {
+		nodes = append(nodes, startMeters(b, *metersBefore))
+	}
+	for _, q := range meterQueries {
+		times := make([][]time.Duration, len(nodes))
+		for range meterRounds {
+			for i, p := range nodes {
+				cpu, c := node.CPUOf(p.PID()), p.NewClient(1)
+				r, err := c.Do(b.Context(), http.MethodGet, "/aggregate?"+q.query+meterYear, "")
+				c.Close()
+				if err == nil && r.Status == http.StatusOK {
+					times[i] = append(times[i], node.CPUOf(p.PID())-cpu)
+				} else if i == 0 { // The other version may lack the aggregation.
+					b.Fatalf("%s: %d %.200s, %v", q.name, r.Status, r.Body, err)
+				}
+			}
+		}
+		line := fmt.Sprintf("%-26s %6.0f CPU ms", q.name, medianMillis(times[0]))
+		if len(nodes) > 1 && len(times[1]) > 0 {
+			line += fmt.Sprintf(", %.2f times the other version's", medianMillis(times[0])/medianMillis(times[1]))
+		}
+		b.Log(line)
+	}
+	memory, err := node.MemoryOf(nodes[0].PID())
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.ReportMetric(float64(memory.Peak>>20), "peak-MiB")
+}
+
+func medianMillis(times []time.Duration) float64 {
+	slices.Sort(times)
+	return times[len(times)/2].Seconds() * 1000
+}
+
+// startMeters starts a node, and stores the power and the energy of each meter.
+func startMeters(b *testing.B, binary string) *node.Process {
+	b.Helper()
+	p, err := node.Start(b.Context(), binary, b.TempDir(), "DUCKDB_MEMORY_LIMIT=512MiB",
+		"MEMTABLE_MEMORY_LIMIT=256MiB", "QUERY_CACHE_MEMORY_LIMIT=256MiB", "QUERY_MEMORY_LIMIT=256MiB")
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(p.Kill)
+	c := p.NewClient(1)
+	defer c.Close()
+	post := func(path, body string) {
+		if r, err := c.Do(b.Context(), http.MethodPost, path, body); err != nil || r.Status >= http.StatusBadRequest {
+			b.Fatalf("%s: %d %s, %v", path, r.Status, r.Body, err)
+		}
+	}
+	const year, interval, batchLines = 365 * 86400, 900, 50_000
+	first := time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC).Unix()
+	joules := make([]int, *metersCount)
+	var lines []string
+	for second := 0; second < year; second += interval {
+		for meter := range joules {
+			watts := (second/interval*7919 + meter*104729) % 3001
+			joules[meter] += watts * interval
+			lines = append(lines,
+				fmt.Sprintf("watts,meter=m%d value=%d %d", meter, watts, first+int64(second)),
+				fmt.Sprintf("joules,meter=m%d value=%d %d", meter, joules[meter], first+int64(second)))
+		}
+		if len(lines) >= batchLines || second+interval >= year {
+			post("/write?precision=s", strings.Join(lines, "\n"))
+			lines = lines[:0]
+		}
+	}
+	post("/cluster/flush", "")
+	return p
+}
