@@ -21,7 +21,7 @@ const listsDeltas = `body.metrics was ` +
 	`"remote_written","zipped"]`
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
-var allowed = []permitted{
+var allowed = append(ratesOfWholeWindows(), []permitted{
 	{
 		"301cb36",
 		"GET /aggregate?metric=cpu_usage&agg=p95&approx=1",
@@ -36,6 +36,18 @@ var allowed = []permitted{
 	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
 	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
 	{"b49fa00", "postgres> SELECT time::date AS day, time::text", "body.rows[0][1]", "a timestamptz has its offset"},
+}...)
+
+// ratesOfWholeWindows returns the corrected rate of the releases that divided by a window's whole width.
+func ratesOfWholeWindows() (list []permitted) {
+	for release := range strings.FieldsSeq("301cb36 03c388b 078e8c6 5060d31 b49fa00 135d3516 cb5d82e3 34d7c841") {
+		list = append(list, permitted{
+			release, "GET /aggregate?metric=cpu_usage&agg=increase,rate,delta&window=1h",
+			"body.windows[0].aggregations.rate was 0.012555555555555556, is 0.025111111111111112",
+			"the samples begin in the middle of the window",
+		})
+	}
+	return list
 }
 
 // corrected lists the wrong results that a release returned for its stored data, with the right ones, by release
