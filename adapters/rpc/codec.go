@@ -82,7 +82,10 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 		Detail: uint32(q.Detail()), Narrowing: encodeNarrowing(q.Narrowing()), ManyGroups: true,
 		Groups: slices.Concat(q.ListedGroups()...),
 	}
-	if h := q.Hold(); q.HasHolds() {
+	if frame, isFramed := q.Window().Frame(); isFramed {
+		m.Frame = []int64{frame.From, frame.To}
+	}
+	if h := q.Hold(); q.HasTimeline() {
 		m.Hold = &workerpb.Hold{Limit: h.Limit, Now: int64(h.Now), EndsWithSamples: h.EndsWithSamples}
 	}
 	if span, months, shifts, is := q.Window().Calendar(); is {
@@ -134,6 +137,13 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 	window, err := decodeWindow(m)
 	if err != nil {
 		return aggregate.Query{}, err
+	}
+	if ends := m.GetFrame(); len(ends) > 0 {
+		frame := metric.Interval{From: ends[0], To: ends[len(ends)-1]}
+		if frame.IsEmpty() || !metric.AllTime.Covers(frame) {
+			return aggregate.Query{}, fmt.Errorf("decode frame: %w", errMessage)
+		}
+		window = window.Framed(frame)
 	}
 	spec := aggregate.QuerySpec{
 		Metric: name, Matchers: matchers, Window: window, GroupBy: m.GetGroupBy(),

@@ -40,6 +40,9 @@ func drawQuery(t *rapid.T) aggregate.Query {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if rapid.Bool().Draw(t, "framed") {
+		window = window.Framed(metric.Interval{From: 30, To: 220})
+	}
 	spec := aggregate.QuerySpec{
 		Metric: testName(t), Window: window,
 		GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),

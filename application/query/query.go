@@ -169,7 +169,8 @@ func (s *Service) search(
 			return err
 		}
 		table, err := read(ctx, s, need, reads.Partials{Query: q})
-		if cursor.IsTooLarge(err) && search.Reduce() {
+		isOverLimit := cursor.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable
+		if (cursor.IsTooLarge(err) && search.Reduce()) || (isOverLimit && search.Skip()) {
 			memory.settle(search.Bytes())
 			continue
 		}

@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -29,7 +30,7 @@ type Hold struct {
 	// Limit bounds the time of every value, in microseconds. If it is 0, only the last value of a series is bounded, by
 	// HoldAfterLast.
 	Limit int64
-	// Now bounds the last value of a series.
+	// Now bounds the last value of a series. Rates need it, too.
 	Now metric.Timestamp
 	// EndsWithSamples lets a range with an open end end at the last selected sample.
 	EndsWithSamples bool
@@ -70,7 +71,7 @@ func (q Query) LeadsFrom() metric.Timestamp {
 // IsLead reports whether a sample with this value can be a lead, or a newest sample.
 func (q Query) IsLead(value float64) bool {
 	if q.HasHolds() {
-		return isFinite(value) || metric.IsStale(value)
+		return isFinite(value) || endsValue(value)
 	}
 	return isFinite(value) && q.where.Passes(value)
 }
@@ -98,12 +99,18 @@ type Holding struct {
 
 var noHolding = Holding{Begin: never, Stale: never}
 
+// endsValue reports whether a sample says that its series has no value. A stale marker does, and so do NaN and the
+// infinities, which this file treats as one. The other NaNs are parts of payloads.
+func endsValue(value float64) bool {
+	return metric.IsStale(value) || math.IsInf(value, 0) || math.Float64bits(value) == math.Float64bits(metric.NaN)
+}
+
 // holdingOf returns the Holding of one sample.
 func holdingOf(p Point) Holding {
 	switch {
 	case isFinite(p.Value):
 		return Holding{Begin: p.At, HasValue: true, Last: p, Stale: never}
-	case metric.IsStale(p.Value):
+	case endsValue(p.Value):
 		return Holding{Begin: p.At, Stale: p.At}
 	}
 	return noHolding

@@ -90,6 +90,7 @@ func TestHowLongValuesHold(t *testing.T) {
 	f("a day after the last sample", days, dead, "100,43200 100,43200")
 	f("until the next sample", days, hourly(t, "a", -500, 7, 500, 9), "7,86400 7,86400 7,86400")
 	f("until a stale marker", days, hourly(t, "a", -1, 7, 6, metric.StaleMarker, 60, 9), "7,21600 9,43200")
+	f("until NaN", days, hourly(t, "a", 0, 7, 6, metric.NaN, 60, 9), "7,21600 9,43200")
 	f("the last of equal timestamps", days, hourly(t, "a", 0, 1, 0, 2), "2,86400")
 
 	forever, short, today := days, days, days

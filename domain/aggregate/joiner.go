@@ -235,6 +235,12 @@ func (j *Joiner) AddActive(t Table) error {
 // needless if the last table has had such edges; see Holding.Continues.
 func (j *Joiner) LaterQuery() (Query, bool) {
 	q, needed := j.builder.query.Later()
+	if q.hold.Limit > 0 { // The joiner has all series that can count.
+		if len(j.order) == 0 {
+			return Query{}, false
+		}
+		q = q.narrowedBy(commonTags(j.order))
+	}
 	return q.newestEdges(DetailEnds), needed
 }
 

@@ -52,7 +52,7 @@ type QuerySpec struct {
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
 	// Narrowing lists the spans to count per cell. It must be set exactly when Detail has DetailNarrow.
 	Narrowing Narrowing
-	Hold      Hold       // with DetailHolds
+	Hold      Hold       // with DetailHolds; with DetailRates only Now
 	Groups    [][]string // see Query.ListedGroups; none: all groups
 }
 
@@ -110,7 +110,7 @@ func IsUnknownDetail(err error) bool {
 
 // CheckWindows returns an error for more than WindowsMax windows between first and last.
 func CheckWindows(w Window, first, last metric.Timestamp) error {
-	if w.IsZero() {
+	if w.width == 0 {
 		return nil
 	}
 	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax {

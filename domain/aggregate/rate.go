@@ -96,77 +96,102 @@ func (b *Builder) endRate(t *Timeline, e *Edge, isDelta bool) {
 	if e.Steps.First.Micros == 0 {
 		return
 	}
-	from := b.query.span.From()
+	frame, _ := b.query.window.Frame()
+	from := max(b.query.span.From(), frame.First())
 	if reach := e.First.At - e.Steps.First.reach(); e.First.At > from && reach <= max(from, t.Samples.First()) {
 		b.addMargin(t, Margin{At: e.First.At, Reach: reach, Value: e.Steps.First.speed()})
 	}
-	if reach := e.Last.At + e.Steps.Last.reach(); reach >= t.Samples.Last() {
-		b.addMargin(t, Margin{At: e.Last.At, Reach: reach, Value: e.Steps.Last.speed()})
+	silence := min(t.Samples.Last(), b.query.hold.Now, frame.Last()) - e.Last.At
+	if reach := e.Steps.Last.reach(); silence/lapseMax <= reach {
+		b.addMargin(t, Margin{At: e.Last.At, Reach: e.Last.At + reach, Value: e.Steps.Last.speed()})
 	}
 }
 
-// closeRates adds the margins of the merged timelines: a series that reports up to an end of the range keeps its speed
-// until there. samples is the hull of the Samples of all selected groups.
-func (q Query) closeRates(groups []Group, samples metric.Interval, now metric.Timestamp) error {
+// closeRates completes the merged timelines. contexts has the groups of Query.withContext, if that was needed. samples
+// is the hull of the Samples of all selected groups, without the context.
+func (q Query) closeRates(groups, contexts []Group, samples metric.Interval) error {
 	b := NewBuilder(q)
 	for i := range groups {
-		t := groups[i].Timeline
-		if t.Samples.IsEmpty() {
+		g := &groups[i]
+		plain := g.Timeline
+		if plain.Samples.IsEmpty() {
 			continue
 		}
-		t.period = period{start: max(q.span.From(), t.Samples.First()), end: t.Samples.Last()}
-		if !q.window.IsZero() {
-			t.period = q.ratePeriod(samples, now)
+		if wider, found := findGroup(contexts, g.Tags); found {
+			g.Timeline = wider.Timeline
+			b.unframe(g.Timeline, plain)
 		}
-		end := t.period.end
-		if !q.window.IsZero() && end <= q.span.To() && end == max(t.period.start, q.window.Start(end)) {
-			t.addLastInstant()
-		}
-		for _, m := range t.Margins {
-			s := segment{value: m.Value, passes: true}
-			switch {
-			case m.Reach < m.At && m.Reach <= t.period.start:
-				s.period = period{start: t.period.start, end: m.At}
-			case m.Reach > m.At && m.Reach >= end:
-				s.period = period{start: m.At, end: t.period.end}
-			}
-			b.addSegment(t, s)
-		}
-		t.Margins = nil
-		t.sort()
+		b.closeRate(g.Timeline, plain, samples)
 	}
 	return b.err
 }
 
+// closeRate sets the period of a timeline, and adds its margins: a series that reports up to an end of the range keeps
+// its speed until there. plain is t, or else the timeline without the context.
+func (b *Builder) closeRate(t, plain *Timeline, samples metric.Interval) {
+	q, to := &b.query, b.query.span.To()
+	t.period = period{start: max(q.span.From(), t.Samples.First()), end: min(to+1, t.Samples.Last())}
+	end := t.period.end
+	if !q.window.IsZero() {
+		t.period = q.ratePeriod(samples)
+		end = t.period.end
+		if end <= to && end == max(t.period.start, q.window.Start(end)) {
+			b.addLastInstant(t, plain)
+		}
+		if t != plain && q.hasEnded() { // steps out of the range have filled all of it
+			t.period.end = to + 1
+		}
+	}
+	for _, m := range t.Margins {
+		// A series with a fast clock puts the end into the future, which no other can have reached.
+		isReporting := m.Reach >= end || (m.At <= q.hold.Now && m.Reach >= q.hold.Now)
+		s := segment{value: m.Value, passes: true}
+		switch {
+		case m.Reach < m.At && m.Reach <= t.period.start && m.At <= to:
+			s.period = period{start: t.period.start, end: m.At}
+		case m.Reach > m.At && isReporting:
+			s.period = period{start: max(m.At, t.period.start), end: t.period.end}
+		}
+		b.addSegment(t, s)
+	}
+	t.Margins = nil
+	t.sort()
+}
+
 // ratePeriod returns the time by whose parts the growth in windows is divided.
-func (q Query) ratePeriod(samples metric.Interval, now metric.Timestamp) period {
+func (q Query) ratePeriod(samples metric.Interval) period {
 	p := period{start: q.span.From(), end: samples.Last()}
 	if p.start == metric.TimestampMin {
 		p.start = samples.First()
 	}
 	if q.span.To() != metric.TimestampMax {
-		p.end = min(q.rangeEnd(), max(now, p.end))
+		p.end = min(q.rangeEnd(), max(q.hold.Now, p.end))
 	}
 	return p
 }
 
 // addLastInstant gives one instant to a last window that would have no part of the range, as when that ends on the
-// hour. Before the margins are added, all its growth is that of steps without a duration. An instant cannot divide
-// that, so the whole window does.
-func (t *Timeline) addLastInstant() {
-	if n := len(t.Cells); n > 0 && t.Cells[n-1].end > t.period.end {
-		c := &t.Cells[n-1]
-		c.Deltas.add((c.Area.High+c.Area.Low)/float64(microsPerSecond), 0)
-		c.Area = Compensated{}
+// hour. Without margins and context, all its growth is that of steps without a duration. An instant cannot divide that,
+// so the whole window does.
+func (b *Builder) addLastInstant(t, plain *Timeline) {
+	if n := len(plain.Cells); n > 0 && plain.Cells[n-1].end > t.period.end {
+		sudden, c := plain.Cells[n-1].Area, b.timeCell(t, t.period.end)
+		c.Area.add(-sudden.High, -sudden.Low)
+		c.Deltas.add((sudden.High+sudden.Low)/float64(microsPerSecond), 0)
 	}
 	t.period.end++
+}
+
+// partOf returns the part of a window that lies in the timeline's period.
+func (t *Timeline) partOf(w period) metric.Timestamp {
+	return min(w.end, t.period.end) - max(w.start, t.period.start)
 }
 
 // rateIn returns the rate in a window, given its integrals.
 func (t *Timeline) rateIn(w period, in *integrals) (float64, error) {
 	rate := in.deltas / seconds(w.end-w.start)
 	if in.area != 0 {
-		rate += in.area / float64(min(w.end, t.period.end)-max(w.start, t.period.start))
+		rate += in.area / float64(t.partOf(w))
 	}
 	return finite(rate)
 }

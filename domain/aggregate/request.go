@@ -46,7 +46,9 @@ func (req *Request) samplesQuery() Query {
 	if req.WithoutRates {
 		detail &^= DetailRates
 	}
-	return req.Query.withDetail(detail)
+	q := req.Query.withDetail(detail)
+	q.hold = Hold{Now: req.Now}
+	return q
 }
 
 // holdsQuery returns the query for the time-weighted aggregations.

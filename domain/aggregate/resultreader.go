@@ -170,7 +170,7 @@ func (r *ResultReader) checked(v Value, err error) Value {
 
 // evaluateTimelines sets the rate and the time-weighted values of a window.
 func (r *ResultReader) evaluateTimelines(w period, hasSamples bool) {
-	r.held = r.holds.read(w)
+	r.held = r.holds.read(w.start, w.end-w.start)
 	for i, fn := range r.aggregations {
 		switch {
 		case fn.IsTimeWeighted():
@@ -188,7 +188,8 @@ func (r *ResultReader) evaluateTimelines(w period, hasSamples bool) {
 // rate returns the aggregation i, which is Rate. A window without samples has one if it lies between two samples, or
 // after the last one of a series that is still reporting.
 func (r *ResultReader) rate(i int, w period, hasSamples bool) (v Value, err error) {
-	t, in := r.group.Timeline, r.rates.read(w)
+	t := r.group.Timeline
+	in := r.rates.read(w.start, t.partOf(w))
 	v.Aggregation = Rate
 	switch {
 	case r.query.window.IsZero():

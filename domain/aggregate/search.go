@@ -17,24 +17,27 @@ import (
 //		…err = s.Take(table of q)
 //	}
 type Search struct {
-	request Request // after stageWhole, its query has only the ranked groups
-	stage   stage
-	whole   *Search    // in stageWhole
-	ranked  [][]string // the tags of the groups that whole has kept, in their order
-	kept    []Group
-	extent  extent
-	exact   *quantiles // from stageRank or stageNarrow on
-	earlier *earlier   // from stageEarlier on
-	read    int64      // number of samples that the tables were read from
-	bytes   int64      // memory of the tables that kept comes from
+	request  Request // after stageWhole, its query has only the ranked groups
+	stage    stage
+	whole    *Search    // in stageWhole
+	ranked   [][]string // the tags of the groups that whole has kept, in their order
+	kept     []Group
+	contexts []Group // in stageContext
+	extent   extent
+	exact    *quantiles // from stageRank or stageNarrow on
+	earlier  *earlier   // from stageEarlier on
+	read     int64      // number of samples that the tables were read from
+	bytes    int64      // memory of the tables that kept comes from
 
 	known, truncated bool
+	warnings         []string
 }
 
 // extent says how far all selected samples reach, also those of groups that the result omits.
 type extent struct {
-	windows      metric.Interval // of the starts of their windows
-	rates, holds metric.Interval // the hulls of the timelines' Samples
+	windows      metric.Interval  // of the starts of their windows
+	rates, holds metric.Interval  // the hulls of the timelines' Samples
+	context      metric.Timestamp // see Query.contextOf
 }
 
 // stage is the purpose of the next table.
@@ -44,6 +47,7 @@ const (
 	stageWhole   stage = iota // ranks the groups by a search without windows
 	stageExtent               // finds the windows that a ranked result fills
 	stageSamples              // everything but time-weighted aggregations and exact quantiles
+	stageContext              // the samples around the range, for rates
 	stageHolds                // time-weighted aggregations
 	stageChoose               // selects the groups, and needs no table
 	stageRank                 // searches the quantiles of all groups, since one of them ranks
@@ -89,6 +93,10 @@ func (s *Search) nextOfStage() (q Query, more bool, err error) {
 		return q, req.Fill != FillNone && isOpen && req.needsSamples(), nil
 	case stageSamples:
 		return req.samplesQuery(), req.needsSamples(), nil
+	case stageContext:
+		if s.extent.context > 0 && len(s.kept) > 0 {
+			return req.samplesQuery().withContext(s.extent.context), true, nil
+		}
 	case stageHolds:
 		return req.holdsQuery(), req.IsTimeWeighted(), nil
 	case stageRank, stageNarrow:
@@ -118,6 +126,8 @@ func (s *Search) endStage() error {
 		s.takeRanking()
 	case stageExtent:
 		s.request.Query = s.request.Query.OfGroups(s.ranked)
+	case stageContext:
+		return s.closeRates()
 	case stageChoose:
 		return s.choose()
 	case stageRank:
@@ -155,6 +165,19 @@ func (s *Search) Reduce() bool {
 	return (s.stage == stageRank || s.stage == stageNarrow) && s.exact.halveRound()
 }
 
+// Skip replaces Take if the table has exceeded a limit. It reports whether Next can continue without it, in which case
+// the result has a warning.
+func (s *Search) Skip() bool {
+	if inner := s.inner(); inner != nil {
+		return inner.Skip()
+	}
+	if s.stage != stageContext {
+		return false
+	}
+	s.extent.context, s.warnings = 0, []string{warningNoContext}
+	return true
+}
+
 // Known reports, after the first Take, whether the metric has any series.
 func (s *Search) Known() bool { return s.known }
 
@@ -172,6 +195,9 @@ func (s *Search) Take(t Table) error {
 		s.extent.addWindows(t)
 	case stageSamples:
 		err = s.takeSamples(t)
+	case stageContext:
+		s.contexts = t.Groups
+		_, err = samplesOf(t)
 	case stageHolds:
 		err = s.takeHolds(t)
 	case stageBefore:
@@ -213,12 +239,23 @@ func (s *Search) takeSamples(t Table) error {
 			return err
 		}
 		s.extent.rates = s.extent.rates.Hull(samples)
-		if err := q.closeRates(t.Groups, s.extent.rates, s.request.Now); err != nil {
-			return err
-		}
+		s.extent.context = max(s.extent.context, q.contextOf(t.Groups, s.extent.rates))
 	}
 	s.bytes += q.groupsBytes(t.Groups)
 	return nil
+}
+
+// closeRates ends stageContext.
+func (s *Search) closeRates() error {
+	q, contexts := s.request.samplesQuery(), s.contexts
+	if !q.HasTimeline() {
+		return nil
+	}
+	s.contexts = nil
+	for i := range contexts {
+		s.bytes += contexts[i].Timeline.bytes()
+	}
+	return q.closeRates(s.kept, contexts, s.extent.rates)
 }
 
 func (s *Search) takeHolds(t Table) error {
@@ -263,8 +300,9 @@ func (s *Search) takeRanking() {
 	for _, g := range whole.kept {
 		s.ranked = append(s.ranked, slices.Clone(g.Tags))
 	}
-	s.truncated = whole.truncated
-	s.extent.rates, s.extent.holds = whole.extent.rates, whole.extent.holds
+	s.truncated, s.warnings = whole.truncated, whole.warnings
+	s.extent = whole.extent
+	s.extent.windows = metric.NoTime
 	s.bytes = int64(len(s.ranked)) * groupBytes
 	if len(s.ranked) == 0 {
 		s.stage = stageDone
@@ -294,14 +332,22 @@ func (s *Search) choose() error {
 func inOrderOf(tags [][]string, groups []Group) []Group {
 	ordered := make([]Group, 0, len(tags))
 	for _, wanted := range tags {
-		i, found := slices.BinarySearchFunc(groups, wanted, func(g Group, wanted []string) int {
-			return slices.Compare(g.Tags, wanted)
-		})
-		if found {
-			ordered = append(ordered, groups[i])
+		if g, found := findGroup(groups, wanted); found {
+			ordered = append(ordered, g)
 		}
 	}
 	return ordered
+}
+
+// findGroup returns that one of the ascending groups which has the given tags.
+func findGroup(groups []Group, tags []string) (g Group, found bool) {
+	i, found := slices.BinarySearchFunc(groups, tags, func(g Group, tags []string) int {
+		return slices.Compare(g.Tags, tags)
+	})
+	if !found {
+		return Group{}, false
+	}
+	return groups[i], true
 }
 
 // rank keeps the groups of the ranking, for a request without windows.
@@ -354,9 +400,9 @@ func (s *Search) Result() (Result, error) {
 	}
 	f := newFinisher(s.request)
 	f.exact = s.exact
-	var warnings []string
+	warnings := s.warnings
 	if s.earlier != nil {
-		f.before, warnings = s.earlier.values, s.earlier.warnings()
+		f.before, warnings = s.earlier.values, append(warnings, s.earlier.warnings()...)
 	}
 	result, err := f.finish(s.kept, s.extent)
 	result.SamplesRead, result.Truncated, result.Warnings = s.read, s.truncated, warnings

@@ -32,24 +32,24 @@ func (r *timelineReader) nextCovered(after metric.Timestamp) metric.Timestamp {
 	return r.cells[0].Start
 }
 
-// read returns the integrals of a window, which is later than all that were read before.
-func (r *timelineReader) read(w period) (in integrals) {
+// read returns the integrals of the window at start, which is later than all that were read before. A segment that
+// passes through the window covers width of it.
+func (r *timelineReader) read(start, width metric.Timestamp) (in integrals) {
 	var area, micros Compensated
-	for ; len(r.cells) > 0 && r.cells[0].Start <= w.start; r.cells = r.cells[1:] {
+	for ; len(r.cells) > 0 && r.cells[0].Start <= start; r.cells = r.cells[1:] {
 		c := &r.cells[0]
 		r.level.add(c.Change)
 		if r.level.Passing == 0 { // what is left is rounding
 			r.level.Value = Compensated{}
 		}
-		if c.Start == w.start {
+		if c.Start == start {
 			area, micros = c.Area, c.Micros
 			in.deltas, in.isCovered = c.Deltas.High+c.Deltas.Low, true
 		}
 	}
 	if r.level.Series > 0 {
-		width := float64(w.end - w.start)
-		area.add(float64((r.level.Value.High+r.level.Value.Low)*width), 0)
-		micros.add(float64(float64(r.level.Passing)*width), 0)
+		area.add(float64((r.level.Value.High+r.level.Value.Low)*float64(width)), 0)
+		micros.add(float64(float64(r.level.Passing)*float64(width)), 0)
 		in.isCovered = true
 	}
 	in.area, in.micros = area.High+area.Low, micros.High+micros.Low

@@ -189,7 +189,7 @@ func timeWeighted(u *user, p *node.Process) {
 
 	const total = threeDays + "metric=usage&filter=customer%3Dc10&agg=integral&view=table"
 	u.visit("#/explore?" + total)
-	u.see("864000", "100 % of the time lies after the last sample", "Hold says")
+	u.see("864000", "100 % of the time lies after the last sample", "set Hold")
 	u.wantText("document.body.innerText.includes('Alert on this')", "false")
 	u.write("[name=hold]", "15m")
 	u.press(kb.Enter)

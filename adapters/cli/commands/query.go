@@ -52,13 +52,15 @@ func (a aggregateResponse) all() []groupResponse {
 // heldShareMax is the share of time after the last samples of series above which a result gets a warning.
 const heldShareMax = 0.1
 
-// warnings returns those of the server, and one if the result rests on series that may have ended.
-func (a aggregateResponse) warnings() []string {
-	if a.HeldShare <= heldShareMax {
+// warnings returns those of the server, and one if the result rests on series that may have ended, unless the query
+// limits their time itself.
+func (a aggregateResponse) warnings(query url.Values) []string {
+	if a.HeldShare <= heldShareMax || (query.Has("hold") && query.Get("hold") != "forever") {
 		return a.Warnings
 	}
 	return append(slices.Clip(a.Warnings), fmt.Sprintf("%.0f%% of the time lies after the last sample of a series, "+
-		"and counts with that value; --hold 15m or --hold forever says how long a value holds", 100*a.HeldShare))
+		"and counts with that value; to stop counting dead devices, set --hold to a little more than the interval of "+
+		"their samples", 100*a.HeldShare))
 }
 
 // addRangeFlags adds --from and --to.
@@ -232,7 +234,7 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
 	s.explain(ctx, query, response)
-	s.warn(response.warnings())
+	s.warn(response.warnings(query))
 	return nil
 }
 

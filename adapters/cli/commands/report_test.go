@@ -42,8 +42,9 @@ func TestCutWindowsAndWarnings(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{"GET /aggregate": `{"held_share":0.42,"warnings":["too\u001bmany"],
 		"windows":[{"start":"2025-10-01T00:00:00Z","aggregations":{"integral":7}},
 		{"start":"2025-10-02T00:00:00Z","aggregations":{"integral":3},"partial":true}]}`}}
-	const line = "query watts --agg integral --window 1d --fill 0 --hold 2d --by room --bottom 2 --since 1mo -o "
-	const request = "GET /aggregate?agg=integral&bottom=2&fill=0&from=-1mo&group_by=room&hold=2d&metric=watts&window=1d"
+	const line = "query watts --agg integral --window 1d --fill 0 --hold forever --by room --bottom 2 --since 1mo -o "
+	const request = "GET /aggregate?agg=integral&bottom=2&fill=0&from=-1mo&group_by=room&hold=forever&" +
+		"metric=watts&window=1d"
 	f.results["GET /series"] = `{"tag_keys":["room"]}`
 	for form, want := range map[string]string{
 		"table": "2025-10-01 00:00:00         7\n      2025-10-02 00:00:00         3  partial\n",
@@ -60,5 +61,9 @@ func TestCutWindowsAndWarnings(t *testing.T) {
 	f.results["GET /aggregate"] = `{"held_share":0.01,"aggregations":{"integral":7}}`
 	if _, _, errs := f.run("query", "watts", "--agg", "integral"); errs != "" {
 		t.Errorf("a small share has the warning %q", errs)
+	}
+	f.results["GET /aggregate"] = `{"held_share":0.42,"aggregations":{"integral":7}}`
+	if _, _, errs := f.run("query", "watts", "--agg", "integral", "--hold", "2h"); errs != "" {
+		t.Errorf("a query with a limit has the warning %q", errs)
 	}
 }

@@ -663,8 +663,9 @@ type Query struct {
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
 	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"` // always set: without it, release b49fa00 allows only 10,000 groups
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
-	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // with aggregate.DetailHolds
+	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // if the query has timelines
 	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                            // for each of the only groups, one value for each group_by tag; older nodes ignore it
+	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of aggregate.Window.Frame, if there is one; only with aggregate.DetailRates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -793,6 +794,13 @@ func (x *Query) GetHold() *Hold {
 func (x *Query) GetGroups() []string {
 	if x != nil {
 		return x.Groups
+	}
+	return nil
+}
+
+func (x *Query) GetFrame() []int64 {
+	if x != nil {
+		return x.Frame
 	}
 	return nil
 }
@@ -6757,7 +6765,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xf8\x03\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\x8e\x04\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -6775,7 +6783,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"manyGroups\x12;\n" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
-	"\x06groups\x18\x0e \x03(\tR\x06groups\"Z\n" +
+	"\x06groups\x18\x0e \x03(\tR\x06groups\x12\x14\n" +
+	"\x05frame\x18\x0f \x03(\x12R\x05frame\"Z\n" +
 	"\x04Hold\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x12R\x03now\x12*\n" +

@@ -12,7 +12,7 @@ import (
 // DifferencesOverTime is Differences for the functions rate, integral and duration, of a range that has ended.
 func (m Model) DifferencesOverTime(q Query, got Result) (differences []string) {
 	definition := overtime.Query{
-		From: q.From.UnixMicro(), To: q.Until.UnixMicro() - 1, Now: q.Until.UnixMicro(),
+		From: q.From.UnixMicro(), To: q.Until.UnixMicro() - 1, Now: math.MaxInt64,
 		Passes: func(float64) bool { return true },
 	}
 	byHost := map[string]overtime.Series{}

@@ -35,6 +35,7 @@ type Window struct{ Start, End int64 }
 const (
 	second    = 1e6
 	staleBits = 0x7ff0000000000002
+	nanBits   = 0x7ff8000000000001
 )
 
 func isFinite(value float64) bool { return !math.IsNaN(value) && !math.IsInf(value, 0) }
@@ -95,51 +96,86 @@ type Rate struct {
 
 // Rate returns the rate of a group's counters.
 func (q Query) Rate(group []Series, w Window) Rate {
-	counters := q.counters(group)
-	if len(counters) == 0 {
+	inside := q.counters(group)
+	if len(inside) == 0 {
 		return Rate{}
 	}
+	wider, context := q, q.context()
+	wider.From -= context
+	if q.To < q.Now {
+		wider.To += context
+	}
+	counters := wider.counters(group)
 	first, last := extentOf(counters)
-	part := Window{Start: max(q.From, first), End: last}
+	part := Window{Start: max(q.From, first), End: min(q.To+1, last)}
 	switch {
 	case w != (Window{}):
 		part = q.rangeOfWindows()
 	case len(counters) == 1 || part.Start == part.End:
-		return sumOfSlopes(counters)
+		return sumOfSlopes(inside)
 	}
 	end := part.End
-	if w != (Window{}) && end <= q.To && end == max(part.Start, w.Start) { // The last window gets one instant.
-		part.End++
+	isInstant := w != (Window{}) && end <= q.To && end == max(part.Start, w.Start)
+	if isInstant || (w != Window{} && wider.To > q.To) {
+		part.End = min(end, q.To) + 1
 	}
-	micros := w.overlap(part.Start, part.End)
-	var spread, sudden sum
-	known := false
+	var spread sum
+	sudden, known := q.suddenGrowth(inside, w)
 	for _, s := range counters {
-		steps := stepsOf(s)
-		for _, step := range reachingEnds(steps, part, end) {
-			overlap := w.overlap(max(step.start, part.Start), step.end)
+		for _, step := range q.reachingEnds(stepsOf(s), part, end) {
+			overlap := w.overlap(max(step.start, part.Start), min(step.end, part.End))
 			spread.add(step.speed, overlap)
-			known = known || (overlap > 0 && (w == Window{} || w.End > first))
-		}
-		for i, p := range s {
-			if p.At < q.From || w.overlap(p.At, p.At+1) == 0 {
-				continue
-			}
-			known = true
-			if i > 0 && s[i-1].At == p.At {
-				sudden.add(growth(s[i-1], p), second)
-			}
+			known = known || (overlap > 0 && w.End > first)
 		}
 	}
 	if !known {
 		return Rate{}
 	}
+	micros := w.overlap(part.Start, part.End)
 	suddenMicros := micros
-	if part.End > end {
+	if isInstant {
 		suddenMicros = w.End - w.Start
 	}
 	magnitude := spread.largest + largestOf(counters)*second/float64(micros)
 	return Rate{Value: spread.over(micros) + sudden.over(suddenMicros), Magnitude: magnitude, Known: true}
+}
+
+// suddenGrowth returns the growth between equal timestamps in a window, and whether that has samples.
+func (q Query) suddenGrowth(counters []Series, w Window) (sudden *sum, hasSamples bool) {
+	sudden = &sum{}
+	for _, s := range counters {
+		for i, p := range s {
+			if p.At < q.From || w.overlap(p.At, p.At+1) == 0 {
+				continue
+			}
+			hasSamples = true
+			if i > 0 && s[i-1].At == p.At {
+				sudden.add(growth(s[i-1], p), second)
+			}
+		}
+	}
+	return sudden, hasSamples
+}
+
+// context returns how far around the range samples count. It is for ranges of few samples.
+func (q Query) context() (context int64) {
+	r, samples := q.rangeOfWindows(), 0
+	for _, s := range q.counters(q.Selected) {
+		samples += len(s) - slices.IndexFunc(s, func(p Point) bool { return p.At >= q.From })
+		steps := stepsOf(s)
+		if len(steps) == 0 {
+			continue
+		}
+		last := steps[len(steps)-1]
+		reach, silence := (last.end-last.start)*3/2, r.End-last.end
+		if !q.OpenFrom && reach > r.End-r.Start {
+			context = max(context, reach)
+		}
+		if q.To < q.Now && silence > reach && silence <= 16*reach {
+			context = max(context, 3*silence)
+		}
+	}
+	return int64(min(float64(context), float64(1_000_000/samples)*float64(r.End-r.Start+second)))
 }
 
 func largestOf(all []Series) (largest float64) {
@@ -210,16 +246,19 @@ func stepsOf(s Series) (steps []step) {
 }
 
 // reachingEnds extends the outer steps to the ends of the range that are within one and a half of them.
-func reachingEnds(steps []step, r Window, end int64) []step {
+func (q Query) reachingEnds(steps []step, r Window, end int64) []step {
 	if len(steps) == 0 {
 		return nil
 	}
 	first, last := steps[0], steps[len(steps)-1]
-	if 2*(first.start-r.Start) <= 3*(first.end-first.start) {
+	if first.start <= q.To && 2*(first.start-r.Start) <= 3*(first.end-first.start) {
 		steps[0].start = min(first.start, r.Start)
 	}
+	if last.end <= q.Now {
+		end = min(end, q.Now)
+	}
 	if 2*(end-last.end) <= 3*(last.end-last.start) {
-		steps[len(steps)-1].end = r.End
+		steps[len(steps)-1].end = max(last.end, r.End)
 	}
 	return steps
 }
@@ -279,7 +318,7 @@ func (q Query) heldEnd() int64 {
 func (q Query) holdsUntil(p Point, later Series) (until int64, isLast bool) {
 	until, isLast = math.MaxInt64, true
 	for _, next := range later {
-		if isFinite(next.Value) || math.Float64bits(next.Value) == staleBits {
+		if bits := math.Float64bits(next.Value); !math.IsNaN(next.Value) || bits == staleBits || bits == nanBits {
 			until = min(until, next.At)
 		}
 		if isFinite(next.Value) {

@@ -16,13 +16,15 @@ const ofSteps = ["increase", "rate", "delta"];
 const heldShareMax = 0.1; // as in raftmetrics query
 
 /**
- * heldCaveat returns a warning if a response rests on series that may have ended.
+ * heldCaveat returns a warning if a response rests on series that may have ended, unless the query limits their
+ * time itself.
  * @param {{held_share?: number}} response
+ * @param {{hold?: string}} query
  */
-export function heldCaveat({ held_share: share = 0 }) {
-  if (share <= heldShareMax) return undefined;
+export function heldCaveat({ held_share: share = 0 }, { hold }) {
+  if (share <= heldShareMax || (hold && hold !== "forever")) return undefined;
   return `${Math.round(100 * share)} % of the time lies after the last sample of a series, and counts with that ` +
-    "value. Hold says how long a value holds, such as 15m or forever.";
+    "value. To stop counting dead devices, set Hold to a little more than the interval of their samples.";
 }
 
 /**

@@ -63,7 +63,7 @@ async function run(query, requestsOf, convert, signal) {
     const truncated = ofNode.some(isTruncation);
     const omission = await omissionOf(query, { shown: series.length, received, truncated }, signal);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, heldCaveat(response), omission,
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, heldCaveat(response, query), omission,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
