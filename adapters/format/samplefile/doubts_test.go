@@ -198,12 +198,17 @@ func TestTotalsAreNoHeader(t *testing.T) {
 	f("Service,EC2,S3|,h,h|Total,4,7", "stop --time Service")
 	f("Month,2024,2025|Total,4,7", "stop --time Month")
 	f(",EC2,S3|Total,4,7", "stop --value EC2,S3")
+	for _, rows := range []string{"Overall,4,3.5", "All,4,3.5", ",4,3.5", "Total,4,7|Min,1,3|Max,2,4", "Sum,4,7|SD,1,2"} {
+		f("Day,Clicks,CTR|"+rows, "stop --time Day")
+	}
 	f("Total,4,7", "line 1 has totals instead of names; expected a line with the names of the columns first")
 
 	f("Room,Kitchen,Bath|Sensor,101,102", "Sensor/101,102/")
 	f("Probe,A,B|Depth,0.5,1.5", "Depth/0.5,1.5/")
 	f("Region,North,South|Total sales,2024,2025", "Total sales/2024,2025/")
 	f("Sensor,4,7", "Sensor/4,7/")
+	f("Room,Kitchen,Bath|All sensors,101,102", "All sensors/101,102/")
+	f("Probe,Soil,Soil|,0.5,1.5", "/0.5,1.5/")
 
 	o := options(t)
 	for _, o.Times = range [][]string{{"Service"}, nil} {
@@ -242,6 +247,11 @@ func TestZoneInAName(t *testing.T) {
 	for _, name := range []string{"Time (UTC)", "Time (GMT+0)", "Time (UTC+01:00)", "Est. time", "Date et heure"} {
 		f(name, local, "")
 	}
+	for _, name := range []string{"DATE ET HEURE", "Ankunft Ist", "IST_ZEIT"} {
+		f(name, local, "")
+	}
+	f("Time ET", local, "America/New_York")
+	f("TIME (ET)", local, "America/New_York")
 	for _, cell := range []string{"2025-11-01", "2025-11-01T10:30:00-07:00", "1761993000"} {
 		f("Time (PST)", cell, "")
 	}
@@ -299,6 +309,9 @@ func TestLinesOfText(t *testing.T) {
 	f("a,2025-11-03,no route to host", true)
 
 	f("a,,23", false)
+	for _, price := range []string{"USD 40.00", "CHF 40", "kr 0.50"} {
+		f("a,2025-11-03,"+price, false)
+	}
 	f("a,2025-11-03,<5", false)
 	f("Server,Timestamp,Upload", false)
 

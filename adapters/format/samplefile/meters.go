@@ -79,7 +79,8 @@ func (t *table) splitMeter() []guess.Doubt {
 		}
 		separate := used.Choice("if they are separate meters")
 		separate.IsCurrent = true
-		return []guess.Doubt{doubt([]guess.Choice{used.WithoutTags(tags...).Choice("if they are one meter"), separate},
+		joined := used.WithoutTags(tags...).Choice("if they are one meter (later files need the same flags)")
+		return []guess.Doubt{doubt([]guess.Choice{joined, separate},
 			quote(name), " rises like one meter, but is split into several series by ", quoteNames(tags),
 			", so its increase, delta and rate are wrong")}
 	}
@@ -108,14 +109,12 @@ type meter struct {
 	first, last  meterSample
 	steps, rises int
 	turns        int // steps to another series
-	lastTurn     int // the number of the last such step
 }
 
-// isSplit reports whether the series take turns, or the first or last sample has one to itself. Otherwise a meter may
-// have been replaced. Row numbers, and levels that rarely change, are no meters.
+// isSplit reports whether the series take turns. Otherwise a meter may have been replaced. Row numbers, and levels that
+// rarely change, are no meters.
 func (m *meter) isSplit() bool {
-	hasLoneEnd := m.turns == 1 && (m.lastTurn == 1 || m.lastTurn == m.steps)
-	return (m.turns >= len(m.series) || hasLoneEnd) && m.rises >= meterRisesMin && 4*m.rises >= m.steps &&
+	return m.turns >= len(m.series) && m.rises >= meterRisesMin && 4*m.rises >= m.steps &&
 		m.last.value-m.first.value != float64(m.steps)
 }
 
@@ -153,7 +152,6 @@ func (m *meter) advance(s meterSample) bool {
 	}
 	if s.series != last.series {
 		m.turns++
-		m.lastTurn = m.steps
 	}
 	return s.value >= last.value
 }

@@ -44,7 +44,7 @@ func TestSplitMeters(t *testing.T) {
 	f("kwh,type,unit", 12, func(i int) string { return estimated(i) + ",kWh" }, "[unit]")
 	f("kwh,type,by", 12, func(i int) string { return estimated(i) + ",by " + kind(i) }, "[]")
 	f("kwh,type,house", 12, func(i int) string { return estimated(i) + ",a|" + estimated(2*i) + ",b" }, "[house]")
-	f("kwh,type", 12, func(i int) string { return fmt.Sprint(300*i, ",", kind(i/11)) }, "[]")
+	f("kwh,type", 12, func(i int) string { return fmt.Sprint(300*i, ",", kind(i/11)) }, "")
 	f("kwh,flag", 20_000, func(i int) string { return fmt.Sprint(7*i, ",", map[int]string{1: "E"}[i]+"x") }, "[]")
 
 	f("kwh,Read type", 12, estimated, "", "Read type")

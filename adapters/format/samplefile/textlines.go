@@ -21,7 +21,8 @@ func isTextLine(cells []string) bool {
 		case isGap(cell):
 		case !hasTime && isLooseTime(cell), isClock(cell):
 			hasTime = true
-		case isNumber(cell) || isAmount(cell) || cell == "true" || cell == "false":
+		case isNumber(cell) || isAmount(cell) || isPrice(cell),
+			strings.EqualFold(cell, "true") || strings.EqualFold(cell, "false"):
 			return false
 		case unicode.IsLetter(first) || first == '[':
 			hasWords = true
@@ -33,6 +34,18 @@ func isTextLine(cells []string) bool {
 		return hasWords && !hasOthers
 	}
 	return hasWords || hasOthers
+}
+
+// isPrice reports whether a cell is a number with a currency that is not understood, such as USD 40 or kr 0.50.
+func isPrice(cell string) bool {
+	const symbolLettersMax = 3
+	parts := oneNumber.FindStringSubmatch(cell)
+	if parts == nil {
+		return false
+	}
+	word := strings.Trim(parts[1]+parts[3], " .-")
+	return looksLikeMoney(cell) || isMoneyWord(word) ||
+		(cents.MatchString(parts[2]) && utf8.RuneCountInString(word) <= symbolLettersMax)
 }
 
 // isSkippable reports whether a row is a line of text. With the name of the time column, it begins another table.

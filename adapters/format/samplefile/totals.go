@@ -13,7 +13,7 @@ import (
 var (
 	// totalLabels matches the cell that calls a row the total or the average of the others.
 	totalLabels = regexp.MustCompile(`(?i)(^|\PL)((sub)?total(s|e|es|t)?|totaal|sum(me|a)?|somme|gesamt\pL*|` +
-		`average|avg|mean|итого|всего)($|\PL)|合[計计]|[總总][計计]`)
+		`average|avg|mean|итого|всего)($|\PL)|合[計计]|[總总][計计]|^(overall|all|min(imum)?|max(imum)?|median)$`)
 	// yearCell matches a year, after which the columns of a pivot table are often named.
 	yearCell = regexp.MustCompile(`^(19|20)\d\d$`)
 )
@@ -21,8 +21,10 @@ var (
 // totalsEvidence says what shows that a row above the data has its totals. Real headers have numbers too: years,
 // depths, or those of sensors.
 type totalsEvidence struct {
-	hasLabel bool // such as Total, beside numbers that are no years
-	addsUp   bool // each number is the sum of its column
+	hasNumbers bool // that are no years
+	hasLabel   bool // such as Total, beside such numbers
+	addsUp     bool // each number is the sum of its column
+	isUnnamed  bool // it has a fraction, and no name for the time
 }
 
 func (e totalsEvidence) isLikely() bool { return e.hasLabel || e.addsUp }
@@ -54,7 +56,9 @@ func evidenceOfTotals(read []row, at int) (e totalsEvidence) {
 			sums++
 		}
 	}
-	e.hasLabel = numbers > years && (totalLabels.MatchString(label) || totalLabels.MatchString(cells[0]))
+	e.hasNumbers = numbers > years
+	e.isUnnamed = label == "" && slices.ContainsFunc(cells, isFraction)
+	e.hasLabel = e.hasNumbers && (totalLabels.MatchString(label) || totalLabels.MatchString(cells[0]))
 	e.addsUp = numbers > 0 && sums == numbers
 	return e
 }
@@ -78,35 +82,53 @@ func isSum(cell string, data []row, column int, mark byte) bool {
 
 // checkTotals stops if the row at an index, which would be the header, has totals.
 func checkTotals(read []row, at int) error {
-	e := evidenceOfTotals(read, at)
-	if !e.isLikely() {
+	top, e := nearestTotals(read, at)
+	if !e.isLikely() && !e.isUnnamed {
 		return nil
 	}
-	totals := "line " + strconv.Itoa(read[at].line) + " has totals instead of names"
-	for i, r := range slices.Backward(read[:at]) {
+	totals := "line " + strconv.Itoa(read[top].line) + " has totals instead of names"
+	for i, r := range slices.Backward(read[:top]) {
+		if !e.isLikely() && (r.names()[0] == "" || r.repeatsName()) { // It groups columns, such as depths.
+			continue
+		}
 		isWide := filled(r.cells) >= max(filled(read[at].cells), 2) ||
 			(r.names()[0] == "" && filled(r.cells)+1 >= filled(read[at].cells))
 		if isWide && !isUnits(r.cells) && !evidenceOfTotals(read, i).isLikely() && (r.hasOnlyNames() || e.hasLabel) {
 			choices := headerChoices(read, i)
-			if !e.addsUp && !slices.ContainsFunc(read[at].names()[1:], isNoInteger) && !read[at].repeatsName() {
-				choices = append(choices, headerChoices(read, at)...) // They may be the numbers of sensors.
+			if top < at || !e.addsUp || !e.hasLabel {
+				choices = append(choices, headerChoices(read, at)...) // They may be depths, or the numbers of sensors.
 			}
 			return &guess.DoubtError{Doubt: doubt(choices,
 				totals, "; the header may be line ", strconv.Itoa(r.line), " (", quoteNames(r.names()), ")")}
 		}
 	}
-	if e.hasLabel && e.addsUp {
+	if top == at && e.hasLabel && e.addsUp {
 		return invalid("%s; expected a line with the names of the columns first", totals)
 	}
 	return nil
 }
 
-func isNoInteger(cell string) bool { return cell == "" || leadingDigits(cell) < len(cell) }
+// nearestTotals returns the row at an index, or else the totals above it, if it continues them with other statistics.
+func nearestTotals(read []row, at int) (int, totalsEvidence) {
+	for i, r := range slices.Backward(read[:at+1]) {
+		e := evidenceOfTotals(read, i)
+		if !e.hasNumbers || filled(r.cells) < filled(read[at].cells) {
+			break
+		}
+		if e.isLikely() {
+			return i, e
+		}
+	}
+	return at, evidenceOfTotals(read, at)
+}
+
+func isFraction(cell string) bool { return isNumber(cell) && strings.ContainsAny(cell, ".,") }
 
 // headerChoices returns the choices that make the row at an index the header, by naming some of its columns.
 func headerChoices(read []row, at int) []guess.Choice {
 	c := columns{names: read[at].names()}
-	stats := c.statsOfColumns(cellsOf(read[at+1:]))
+	below := read[at+1:]
+	stats := c.statsOfColumns(cellsOf(below[max(slices.IndexFunc(below, row.isData), 0):]))
 	choices := c.timeChoices(stats)
 	if values := c.namesOf(c.valueCandidates(stats)); len(choices) == 0 && len(values) > 0 { // The time has no name.
 		choices = append(choices, guess.NewChoice("", "value", values...))

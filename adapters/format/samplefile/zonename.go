@@ -47,6 +47,9 @@ func zonesInName(name string) []string {
 	var zones []string
 	words := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) })
 	for i, word := range words {
+		if isOrdinaryWord(word, name) {
+			continue
+		}
 		if i > 0 && i == len(words)-1 { // Elsewhere, est. may be an estimate.
 			word = strings.ToUpper(word)
 		}
@@ -60,6 +63,13 @@ func zonesInName(name string) []string {
 		}
 	}
 	return zones
+}
+
+// isOrdinaryWord reports whether a word of a name only looks like a zone, as in DATE ET HEURE and Ankunft Ist.
+func isOrdinaryWord(word, name string) bool {
+	upper := strings.ToUpper(word)
+	standsOut := word == upper && (name != strings.ToUpper(name) || strings.ContainsAny(name, "(["))
+	return !standsOut && slices.Contains([]string{"ET", "IST", "WET", "WEST"}, upper)
 }
 
 // checkZoneName warns if times of day are taken as UTC although the name of their column has another zone. Applying it
@@ -82,7 +92,8 @@ func (t *table) checkZoneName(rows [][]string) {
 			choices = append(choices, guess.NewChoice(meaning, "time-zone", zone))
 		}
 		t.doubts = append(t.doubts, doubt(append(choices, inUTC()),
-			"the times are taken as UTC, although the name of the column ", quote(name), " has another zone"))
+			"the times are taken as UTC, although the name of the column ", quote(name), " has another zone; ",
+			"the flag that corrects this is needed for every later import, too"))
 		return
 	}
 }
