@@ -2,6 +2,7 @@ package inbound
 
 import (
 	"context"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -32,6 +33,8 @@ type ImportIdentity struct {
 	DroppedTags map[metric.Metric][]string
 	// Columns has all names in the header of the last table.
 	Columns []string
+	// OfferedZones has the zones, by name, that warnings offer for times that are taken as UTC.
+	OfferedZones map[string]*time.Location
 	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
 	// another event than its row, nothing is sent.
 	Moves bool

@@ -145,7 +145,7 @@ func TestAdviceAfterAnImport(t *testing.T) {
 	s.followAll(s.imports(events, cli.ExitUsage, "--id", "order"), 1, "paid", [2]int{2, 400})
 
 	const orders = "Ordered,Shipped,net (€),tax\n2025-10-01,2025-10-03,1.5,0.5\n2025-10-01,2025-10-04,2.5,0.5\n"
-	s.followAll(s.imports(orders, cli.ExitOK), 2, "tax", [2]int{2, 100})
+	s.followAll(s.imports(orders, cli.ExitOK), 1, "tax", [2]int{2, 100})
 	s.followAll(s.imports("time,a,b\n2025-10-01,1,2\n", cli.ExitOK, "--value", "a"), 1, "b", [2]int{1, 200})
 }
 
@@ -214,8 +214,29 @@ func TestUntidyTables(t *testing.T) {
 	}
 
 	s.followAll(imports("MTU (CET/CEST),price|15.01.2025 00:30,1|15.01.2025 01:30,2", cli.ExitOK),
-		2, "price", [2]int{2, 300})
-	if got := s.totals("price")[" 2025-01-14"]; got != [2]int{1, 100} {
-		t.Errorf("the day before has %v, want the price of 00:30 CET", got)
+		1, "price", [2]int{2, 300})
+
+	depths := imports("Site,North,South|Daily mean,10 cm,20 cm|2025-10-01,3.5,1|2025-10-02,4,2", cli.ExitUsage)
+	if len(depths) == 0 || !strings.Contains(depths[len(depths)-1].line, "--time 'Daily mean'") {
+		t.Errorf("printed %q, want a command that keeps the header", depths)
+	}
+}
+
+// TestForgottenZone imports a longer export without the zone with which the first one is stored.
+func TestForgottenZone(t *testing.T) {
+	s := newShop(t)
+	export := func(name string, hours, period int) string {
+		var text strings.Builder
+		for hour := range hours {
+			fmt.Fprintf(&text, "\n2025-01-15 %02d:30,%d", hour, hour%period)
+		}
+		return "Time (CET)," + name + text.String()
+	}
+	s.imports(export("local", 6, 24), cli.ExitOK, "--time-zone", "Europe/Berlin")
+	s.followAll(s.imports(export("local", 9, 24), cli.ExitUsage)[:1], 1, "local", [2]int{9, 3600})
+
+	for _, period := range []int{24, 1} {
+		s.imports(export(fmt.Sprint("utc", period), 6, period), cli.ExitOK)
+		s.imports(export(fmt.Sprint("utc", period), 9, period), cli.ExitOK)
 	}
 }

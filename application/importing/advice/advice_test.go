@@ -124,22 +124,42 @@ func TestObstaclesToADeletion(t *testing.T) {
 		t.Helper()
 		input := parse("kind", "1,5,a 2,6,b")
 		input.change = func(summary *inbound.ImportSummary) {
-			summary.Doubts = []guess.Doubt{{Choices: []guess.Choice{guess.NewChoice("local", "time-zone", "+01:00")}}}
+			summary.Doubts = []guess.Doubt{{Choices: []guess.Choice{guess.NewChoice("local", "tag", "kind")}}}
 			change(summary)
 		}
 		remedies, _ := s.imports(t.Context(), input)
 		expect(t, remedies, want)
 	}
 	same := func(*inbound.ImportSummary) {}
-	f(&server{}, same, "local: delete 2 of [] in days 1-2; --tag=kind --value=cost --time-zone=+01:00")
+	f(&server{}, same, "local: delete 2 of [] in days 1-2; --value=cost --tag=kind")
 	f(&server{samples: parse("kind", "1,7,c").rows()}, same, "delete 2 of [{kind a} {kind b}]")
 	f(&server{samples: parse("kind", "1,7,b").rows()}, same, "select 3 samples, of which the input has 2")
 	f(&server{countErr: errors.New("forbidden")}, same, "cannot be counted: forbidden")
 	f(&server{}, func(s *inbound.ImportSummary) { s.ClosedBefore = new(2 * day) }, "closed for the archive")
 	f(&server{}, func(s *inbound.ImportSummary) { s.IsRereadable = false }, "cannot be repeated")
 	f(&server{}, func(s *inbound.ImportSummary) { s.IsNew = true }, "cannot be repeated")
-	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun = true }, "local: --tag=kind")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun = true }, "local: --value=cost --tag=kind")
 	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun, s.Present = true, 1 }, "this is a dry run")
+}
+
+func TestOtherTimesGetNoDeletion(t *testing.T) {
+	f := func(isDryRun bool, choices []guess.Choice, want string) {
+		t.Helper()
+		input := parse("kind", "1,5,a 2,6,b")
+		input.change = func(s *inbound.ImportSummary) {
+			s.IsDryRun = isDryRun
+			for _, c := range choices {
+				s.Doubts = append(s.Doubts, guess.Doubt{Choices: []guess.Choice{c}})
+			}
+		}
+		remedies, _ := (&server{}).imports(t.Context(), input)
+		expect(t, remedies, want)
+	}
+	zone := guess.NewChoice("local", "time-zone", "+01:00")
+	f(false, []guess.Choice{zone}, "local: not, because rows of neighboring files")
+	f(false, []guess.Choice{guess.NewChoice("paid", "time", "paid")}, "paid: not, because rows of neighboring files")
+	f(true, []guess.Choice{zone}, "local: --time-zone=+01:00")
+	f(false, []guess.Choice{zone, guess.NewChoice("one meter", "tag", "")}, "one meter: delete 2")
 }
 
 func TestOneCommandSettlesAllDoubts(t *testing.T) {

@@ -106,6 +106,9 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	if err := u.checkSamples(ctx, p); err != nil {
 		return err
 	}
+	if err := u.checkZones(ctx, p); err != nil {
+		return err
+	}
 	superseded, err := eachWinner(p.sorter, func(r row) error { return u.batcher.add(ctx, r) })
 	if err != nil {
 		return err
