@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
@@ -133,6 +134,9 @@ func (n *Node) openMember(ctx context.Context) (*member, error) {
 	}
 	view := meta.NewView(state)
 	n.keyring.Follow(view.State)
+	if n.disk.Gauge != nil {
+		duckdb.RemoveUnfinished(n.directory) // They may hold the space that is awaited.
+	}
 	if err := n.disk.AwaitSpace(ctx, n.clock.Beat(), n.health, n.events); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,8 @@ type Flusher interface {
 
 // Erasure is the removal of deleted samples from files, which compaction does.
 type Erasure interface {
+	// RequestErasure has full compactions also copy the heads with deleted samples, until end is called.
+	RequestErasure() (end func())
 	// CheckErased reports, without blocking, whether it is complete. The error says why compaction cannot go on with
 	// it.
 	CheckErased() (isErased bool, obstacle error)
@@ -28,8 +30,13 @@ var errErasing = fault.New(fault.Unavailable, "not_flushed", "deleted samples ar
 // round, if one shard has lacked the space that others have freed since.
 func (l *Local) Flush(ctx context.Context) error {
 	l.CatchUp(ctx)
+	if l.Erasure == nil {
+		return l.Maintainer.Flush(ctx)
+	}
+	end := l.Erasure.RequestErasure()
+	defer end()
 	for range flushRoundsMax {
-		if err := l.Maintainer.Flush(ctx); err != nil || l.Erasure == nil {
+		if err := l.Maintainer.Flush(ctx); err != nil {
 			return err
 		}
 		if isErased, obstacle := l.Erasure.CheckErased(); isErased || obstacle != nil {

@@ -136,10 +136,17 @@ func TestFlushCatchesUpFirst(t *testing.T) {
 type erasure struct {
 	flushes  int
 	obstacle error
+	requests int
+	ended    int
+}
+
+func (e *erasure) RequestErasure() func() {
+	e.requests++
+	return func() { e.ended++ }
 }
 
 func (e *erasure) CheckErased() (bool, error) {
-	e.flushes--
+	e.flushes -= e.requests - e.ended
 	if e.flushes > 0 {
 		return false, nil
 	}
@@ -164,6 +171,9 @@ func TestFlushSucceedsOnlyAfterErasure(t *testing.T) {
 		}
 		if code != wantCode {
 			t.Errorf("Flush has the code %q, want %q", code, wantCode)
+		}
+		if e.requests != 1 || e.ended != 1 {
+			t.Errorf("Flush made %d requests and ended %d, want one", e.requests, e.ended)
 		}
 	}
 	f(erasure{flushes: 1}, 1, "")

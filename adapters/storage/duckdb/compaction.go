@@ -95,7 +95,11 @@ func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) erro
 		state := s.stateOf(r) // Reopening the file or finding a bad block changes it.
 		switch step := plan.Next(state, mode); step.Kind {
 		case plan.RewriteHead:
-			return s.rewriteHead(ctx, w, l, step)
+			err := s.rewriteHead(ctx, w, l, step)
+			if err == nil && step.IsErasure {
+				r.wasErasureBlocked.Store(w.Space().Busy)
+			}
+			return err
 		case plan.PunchHoles:
 			return w.PunchHoles(ctx, l)
 		case plan.Expire, plan.Compact:
@@ -115,7 +119,7 @@ func (s *Store) changeHead(ctx context.Context, r *replica, mode plan.Mode) erro
 // rewriteHead executes a step that copies the head.
 func (s *Store) rewriteHead(ctx context.Context, w head.Writer, l session.Lease, step plan.Step) error {
 	before := w.Space()
-	if err := w.Rewrite(ctx, l, step.Compactions); err != nil || w.Space().Busy {
+	if err := w.Rewrite(ctx, l, step); err != nil || w.Space().Busy {
 		return err
 	}
 	s.totals.rewrites.Add(1)

@@ -49,6 +49,7 @@ func (s *Store) stateOfFiles(r *replica) plan.State {
 		Head:               r.head.State(),
 		Sealed:             r.sealed.states(extent, cutoffs),
 		SinceRewriteFailed: time.Since(time.Unix(0, r.sealed.rewriteFailedAt.Load())),
+		IsErasureRequested: s.erasures.Load() > 0 && !r.wasErasureBlocked.Load(),
 	}
 	if expired := r.expired.Load(); expired != nil {
 		state.Expired = *expired

@@ -2,12 +2,15 @@ package duckdb_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
@@ -55,10 +58,21 @@ func (s *sealedShard) checkSecret(wantErased bool) {
 	}
 }
 
+// erase compacts as a user's flush does.
+func (s *sealedShard) erase() (steps int) {
+	s.Helper()
+	end := s.RequestErasure()
+	defer end()
+	return compactFully(s.T, s.Store, true)
+}
+
 func TestRequestedFlushErasesTheHead(t *testing.T) {
 	t.Parallel()
 	s := newShardWithSecret(t, duckdb.Options{}, "spend")
 	s.compact()
+	s.checkSecret(false)
+	s.RequestErasure()()
+	compactFully(t, s.Store, true) // as retention does
 	s.checkSecret(false)
 	s.restart()
 	s.checkSecret(false)
@@ -71,14 +85,14 @@ func TestRequestedFlushErasesTheHead(t *testing.T) {
 	_, err = other.InstallSnapshot(t.Context(), 0, manifest)
 	must(t, err)
 	other.checkSecret(false)
-	compactFully(t, other.Store, true)
+	other.erase()
 	other.checkSecret(true)
 
-	compactFully(t, s.Store, true)
+	s.erase()
 	s.checkSecret(true)
 	s.restart()
 	s.checkSecret(true)
-	if steps := compactFully(t, s.Store, true); s.CompactionTotals().Rewrites > 0 {
+	if steps := s.erase(); s.CompactionTotals().Rewrites > 0 {
 		t.Errorf("the head was rewritten again, in %d steps", steps)
 	}
 	s.check(0, 50*daySamples)
@@ -87,7 +101,7 @@ func TestRequestedFlushErasesTheHead(t *testing.T) {
 func TestEndOfStateRewritesNoHead(t *testing.T) {
 	t.Parallel()
 	s := newShardWithSecret(t, duckdb.Options{}, metric.AlertStateName)
-	compactFully(t, s.Store, true)
+	s.erase()
 	if isErased, _ := s.CheckErased(); !isErased || s.CompactionTotals().Rewrites > 0 {
 		t.Errorf("CheckErased=%v after %+v, want true without a rewrite", isErased, s.CompactionTotals())
 	}
@@ -99,11 +113,76 @@ func TestErasureOfTheHeadMayUseTheReserve(t *testing.T) {
 	disk.Store(math.MaxInt64)
 	s := newShardWithSecret(t, duckdb.Options{Disk: disk}, "spend")
 	disk.Store(duckdb.DiskFreeBytesMinDefault / 4)
-	compactFully(t, s.Store, true)
+	s.erase()
 	if _, obstacle := s.CheckErased(); obstacle == nil || !strings.Contains(obstacle.Error(), "too full") {
 		t.Errorf("the obstacle is %v, want the full disk", obstacle)
 	}
 	disk.Store(duckdb.DiskFreeBytesMinDefault)
-	compactFully(t, s.Store, true)
+	s.erase()
 	s.checkSecret(true)
+}
+
+func TestErasureBesideOverlappingStatements(t *testing.T) {
+	t.Parallel()
+	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	ctx, cancel := context.WithCancel(t.Context())
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer cancel()
+	relieve := make(chan struct{})
+	for range 2 {
+		readers.Go(func() {
+			for ctx.Err() == nil {
+				_ = s.HoldHead(ctx, func() { // It lasts until the next one has begun, or is evidently held up.
+					select {
+					case relieve <- struct{}{}:
+					default:
+					}
+					time.Sleep(20 * time.Millisecond)
+					select {
+					case <-relieve:
+					case <-time.After(time.Second):
+					}
+				})
+			}
+		})
+	}
+	s.erase()
+	s.checkSecret(true)
+}
+
+func TestBlockedErasureWaitsForTheNextRequest(t *testing.T) {
+	t.Parallel()
+	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	compactFully(t, s.Store, true)
+	end := s.RequestErasure()
+	must(t, s.HoldHead(t.Context(), func() { compactFully(t, s.Store, true) }))
+	if _, obstacle := s.CheckErased(); obstacle == nil || !strings.Contains(obstacle.Error(), "long query") {
+		t.Errorf("the obstacle is %v, want the query", obstacle)
+	}
+	compactFully(t, s.Store, true)
+	s.checkSecret(false)
+	end()
+	s.erase()
+	s.checkSecret(true)
+}
+
+func TestUnfinishedCopyIsRemoved(t *testing.T) {
+	t.Parallel()
+	directory := t.TempDir()
+	isKept := map[string]bool{
+		"0/2.duckdb.new": false, "0/1.duckdb": true, "0/2.duckdb": true, "0/notes.new": true,
+		"0.quarantine-1/2.duckdb.new": true,
+	}
+	for name := range isKept {
+		path := filepath.Join(directory, "shards", name)
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must(t, os.WriteFile(path, nil, 0o600))
+	}
+	duckdb.RemoveUnfinished(directory)
+	for name, want := range isKept {
+		if _, err := os.Stat(filepath.Join(directory, "shards", name)); (err == nil) != want {
+			t.Errorf("%s: %v, want it kept: %v", name, err, want)
+		}
+	}
 }

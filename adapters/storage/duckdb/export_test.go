@@ -180,3 +180,15 @@ func (s *Store) Reopen(ctx context.Context, id shard.ID) error {
 	r.head.Invalidate()
 	return w.Reopen(ctx)
 }
+
+// HoldHead calls during as if it were a statement of a query on shard 0.
+func (s *Store) HoldHead(ctx context.Context, during func()) error {
+	r, err := s.replica(0)
+	if err != nil {
+		return err
+	}
+	return r.head.Read(ctx, session.Queries, func(context.Context, session.Lease) error {
+		during()
+		return nil
+	})
+}

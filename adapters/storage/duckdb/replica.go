@@ -34,6 +34,8 @@ type replica struct {
 	pinnedAt    atomic.Int64 // time of the last PinContent, in ns since 1970
 	sums        windowSums
 
+	wasErasureBlocked atomic.Bool // by statements, since the last RequestErasure
+
 	removedSinceCut atomic.Bool // samples were deleted or have expired
 	wasDiskFull     atomic.Bool // see plan.Disk
 	accounted       struct {    // this shard's contribution to the store's totals

@@ -154,7 +154,7 @@ func TestEndOfStateRewritesNoSealedFile(t *testing.T) {
 		_, err = s.RemoveEmptySeries(t.Context(), 0)
 		must(t, err)
 		s.flush()
-		compactFully(t, s.Store, true)
+		s.erase()
 		if isKept := slices.Equal(s.files(), before); isKept != wantKept || len(before) != 1 {
 			t.Errorf("%s until %d: the sealed files were %v and are %v", name, end, before, s.files())
 		}

@@ -168,6 +168,7 @@ type Store struct {
 	uncompressed atomic.Int64  // minimum size of these samples during log replay
 	short        chan struct{} // see Short
 	steps        atomic.Int64  // running steps of maintenance
+	erasures     atomic.Int64  // open requests; see RequestErasure
 	totals       compactionCounters
 	pins         pins
 	reader       *read.Reader
@@ -186,6 +187,9 @@ type Store struct {
 
 // errClosed cancels operations that still run when the store closes.
 var errClosed = fault.New(fault.Unavailable, "stopping", "the node is stopping; try another one")
+
+// RemoveUnfinished frees the space of the copies that a crash has left in a data directory. No Store may be using it.
+func RemoveUnfinished(directory string) { folder.RemoveUnfinished(directory) }
 
 // New starts DuckDB for the shards in Directory. No shard is open yet.
 func New(options Options) (*Store, error) {

@@ -26,6 +26,16 @@ func (s *Store) Upkeep() (u cluster.Upkeep) {
 	return u
 }
 
+// RequestErasure has full compactions also copy the heads with deleted samples, until end is called. If statements keep
+// a copy from replacing its head, only the next request makes another.
+func (s *Store) RequestErasure() (end func()) {
+	for _, r := range s.open() {
+		r.wasErasureBlocked.Store(false)
+	}
+	s.erasures.Add(1)
+	return func() { s.erasures.Add(-1) }
+}
+
 // CheckErased reports whether no file holds samples that users have deleted. If some do and maintenance can rewrite
 // none of them, it returns the reason.
 func (s *Store) CheckErased() (isErased bool, obstacle error) {
@@ -41,7 +51,10 @@ func (s *Store) CheckErased() (isErased bool, obstacle error) {
 
 // erasureObstacles returns for each file with deleted samples why it cannot be rewritten, or nil.
 func (r *replica) erasureObstacles(state plan.State) (all []error) {
-	if state.Head.HasDeleted {
+	if state.Head.HasDeleted && r.wasErasureBlocked.Load() {
+		all = append(all, fault.Newf(fault.Unavailable, "not_flushed",
+			"deleted samples are still on the disk, because a long query was reading shard %d", r.id))
+	} else if state.Head.HasDeleted {
 		var damage *fault.Error
 		if d := r.head.Damage(); d != nil {
 			damage = d.Fault(r.id)

@@ -237,6 +237,20 @@ func (f Dir) RemoveOthers(generation uint64) error {
 	})
 }
 
+// unfinishedFile matches the file of a generation before it is complete. No pointer ever names it.
+var unfinishedFile = regexp.MustCompile(`^\d+\.duckdb\.new$`)
+
+// RemoveUnfinished removes the copies of heads that an earlier process was writing in a data directory. Failures are
+// left to Clean, which tries again and reports them.
+func RemoveUnfinished(directory string) {
+	shards, _ := os.ReadDir(filepath.Join(directory, Shards))
+	for _, e := range shards {
+		if _, err := strconv.ParseUint(e.Name(), 10, 64); err == nil {
+			_ = unlink(filepath.Join(directory, Shards, e.Name()), unfinishedFile.MatchString)
+		}
+	}
+}
+
 // remove deletes the chosen entries of a directory. It is durable on return.
 func remove(directory string, chosen func(name string) bool) error {
 	if err := unlink(directory, chosen); err != nil {

@@ -94,7 +94,7 @@ type File struct {
 	// The locks, in their order. A session.Lease comes between guard and gate.
 	writing    sync.Mutex   // held by the Writer
 	guard      readGuard    // lets readers detect removed rows
-	gate       sync.RWMutex // locked to hold up new statements for a moment; see dropDescriptors
+	gate       sync.RWMutex // locked to hold up new statements; see dropDescriptors and lockForSwap
 	statements sync.RWMutex // read-locked by statements, and locked to detach or replace the file
 
 	// These change only while both writing and statements are locked.

@@ -54,10 +54,9 @@ func (w *readGuard) remove(ctx context.Context, commit func() error) error {
 // readers that called hold, but only until ctx is canceled: the caller has a connection, and after a fatal error of
 // DuckDB such a reader waits until all connections are released.
 func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
-	if !TryUntil(ctx, w.commits.TryLock) {
+	if !w.begin(ctx) {
 		return context.Cause(ctx)
 	}
-	w.sequence.Add(1)
 	defer w.end()
 	return commit()
 }
@@ -70,6 +69,15 @@ func (w *readGuard) reindex(ctx context.Context, commit func() error) error {
 	w.indexes.Add(1)
 	w.commits.Unlock() // Later views have these series in the catalog.
 	return commit()
+}
+
+// begin acquires the guard unless ctx is canceled first, and reports whether it did. The caller must then call end.
+func (w *readGuard) begin(ctx context.Context) bool {
+	if !TryUntil(ctx, w.commits.TryLock) {
+		return false
+	}
+	w.sequence.Add(1)
+	return true
 }
 
 // tryBegin acquires both the guard and lock without waiting, or neither, and reports whether it succeeded. The caller

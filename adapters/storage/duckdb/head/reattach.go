@@ -51,7 +51,7 @@ func (w Writer) ReleaseDescriptors(ctx context.Context) {
 	}
 }
 
-// passGate waits until no call of dropDescriptors is running.
+// passGate waits while new statements are held up.
 func (f *File) passGate() {
 	f.gate.RLock()
 	defer f.gate.RUnlock()

@@ -68,7 +68,7 @@ func (p planner) punchHoles() Step {
 }
 
 func (p planner) rewriteHeadOnFullDisk() Step {
-	return stepIf(!p.Head.IsReleased && p.Disk.needsSpace() && p.canReleaseByRewrite(), RewriteHead)
+	return p.rewriteHeadIf(!p.Head.IsReleased && p.Disk.needsSpace() && p.canReleaseByRewrite())
 }
 
 // canReleaseByRewrite reports whether a copy of the head fits, and frees more than holes would.
@@ -91,12 +91,19 @@ func (p planner) compactHead() Step {
 	after.Bytes += freed
 	after.Free += freed
 	if rows <= CopiedRowsMax && p.wantsHeadRewrite(after) {
-		return Step{Kind: RewriteHead, Compactions: compactions}
+		return Step{Kind: RewriteHead, Compactions: compactions, IsErasure: p.wantsHeadErased()}
 	}
 	return Step{Kind: Compact, Compactions: shardfile.FirstStep(compactions)}
 }
 
-func (p planner) rewriteHead() Step { return stepIf(p.wantsHeadRewrite(p.Head.Space), RewriteHead) }
+func (p planner) rewriteHead() Step { return p.rewriteHeadIf(p.wantsHeadRewrite(p.Head.Space)) }
+
+func (p planner) rewriteHeadIf(isDue bool) Step {
+	if !isDue {
+		return Step{}
+	}
+	return Step{Kind: RewriteHead, IsErasure: p.wantsHeadErased()}
+}
 
 // wantsHeadRewrite reports whether a head with the given space is rewritten now.
 func (p planner) wantsHeadRewrite(space Space) bool {
@@ -111,11 +118,10 @@ func (p planner) wantsHeadRewrite(space Space) bool {
 	return isDue && space.isWasteful(freeBytesMin) && p.CanCopyHead()
 }
 
-// wantsHeadErased reports whether the head is rewritten for a user's deletion. Only a requested flush pays for that. If
-// statements have kept the last copy from replacing the file, the next one waits for a commit or for its interval.
+// wantsHeadErased reports whether the head is rewritten for a user's deletion. Only a user's flush pays for that.
 func (p planner) wantsHeadErased() bool {
 	h := p.Head
-	isDue := p.mode == Requested && h.HasDeleted && (!h.Busy || h.SinceRewrite >= rewriteInterval)
+	isDue := p.mode == Requested && p.IsErasureRequested && h.HasDeleted
 	return isDue && !h.IsDamaged && p.HeadBytesLacking() == 0
 }
 

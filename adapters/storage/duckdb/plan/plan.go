@@ -41,6 +41,7 @@ type Step struct {
 	Compactions [][]shardfile.Run
 	Inputs      []shardfile.Run
 	File        shardfile.FileRuns
+	IsErasure   bool // a user waits for this RewriteHead
 }
 
 // Next returns the most urgent step.

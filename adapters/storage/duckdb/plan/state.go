@@ -21,6 +21,8 @@ type State struct {
 	Disk    Disk
 	// SinceRewriteFailed is the time since a review or rewrite of a sealed file last failed.
 	SinceRewriteFailed time.Duration
+	// IsErasureRequested is set while a user waits for deleted samples to leave the head.
+	IsErasureRequested bool
 }
 
 // Options are the same for all shards of a node.
