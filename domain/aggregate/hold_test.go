@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -143,7 +144,7 @@ func TestPreviousForgetsNobody(t *testing.T) {
 	const over = 3
 	var valves []trace
 	for i := range aggregate.EarlierWindowsMax + over {
-		valves = append(valves, hourly(t, fmt.Sprint(i), float64(-1-i), 1, 1, 0))
+		valves = append(valves, hourly(t, strconv.Itoa(i), float64(-1-i), 1, 1, 0))
 	}
 	for aggregations, lacking := range map[string]int{"last": 0, "max,last": over} {
 		req := between(t, 0, 2, 1, aggregations)
@@ -189,7 +190,11 @@ func TestRankingReadsOnlyItsWindows(t *testing.T) {
 		times[i] = int64(i) * hour
 	}
 	for i := range values * values {
-		one := trace{series: seriesOf(t, fmt.Sprint(i/values), i%values), times: times, values: make([]float64, windows)}
+		one := trace{
+			series: seriesOf(t, strconv.Itoa(i/values), i%values),
+			times:  times,
+			values: make([]float64, windows),
+		}
 		if i/values == i%values {
 			one.values[0] = 1
 		}

@@ -26,7 +26,7 @@ const (
 
 // Query requests partials of one metric's samples inside Range, for the series that Matchers select, divided into
 // Window buckets and grouped by the values of the GroupBy tag keys. Build it with NewQuery.
-type Query struct {
+type Query struct { //nolint:recvcheck // immutable; methods that folds call for each window avoid the copy
 	metric   metric.Metric
 	matchers metric.Matchers
 	span     TimeRange

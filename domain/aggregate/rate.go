@@ -1,6 +1,10 @@
 package aggregate
 
-import "github.com/raftmetrics/raftmetrics/domain/metric"
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // Step is the growth of a counter from one sample to the next.
 type Step struct {
@@ -50,7 +54,7 @@ func (o *OuterSteps) addAll(before Point, times []int64, values []float64) {
 	for i := 0; i < len(times) && o.First.Micros == 0; i++ {
 		o.add(stepTo(i))
 	}
-	for i := len(times) - 1; i >= 0; i-- {
+	for i := range slices.Backward(times) {
 		if s := stepTo(i); s.Micros > 0 {
 			o.Last = s
 			return

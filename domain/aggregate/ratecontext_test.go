@@ -40,7 +40,12 @@ func wantRates(t *testing.T, from, to *metric.Timestamp, now int64, all []trace)
 		spec.Range, _ = aggregate.NewTimeRange(from, to)
 		spec.Window, _ = aggregate.WindowOf(width)
 		result, err := search(aggregate.Request{
-			Query: mustQuery(t, spec), Aggregations: []aggregate.Aggregation{aggregate.Rate}, Now: metric.Timestamp(now),
+			Query: mustQuery(
+				t,
+				spec,
+			),
+			Aggregations: []aggregate.Aggregation{aggregate.Rate},
+			Now:          metric.Timestamp(now),
 		}, all...)
 		if err != nil || result.CellCount == 0 {
 			t.Fatalf("%d windows, %v", result.CellCount, err)

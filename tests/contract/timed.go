@@ -79,7 +79,12 @@ func (t *timed) compareTotal(s *subject) {
 	if !slices.Contains(t.request.Aggregations, aggregate.Duration) {
 		return
 	}
-	if want := t.definition.Held(t.definition.Selected, overtime.Window{}).Seconds; math.Abs(t.seconds-want) > 1e-9*want {
+	if want := t.definition.Held(
+		t.definition.Selected,
+		overtime.Window{},
+	).Seconds; math.Abs(
+		t.seconds-want,
+	) > 1e-9*want {
 		s.Fatalf("the windows have %v seconds with a value, want %v", t.seconds, want)
 	}
 }

@@ -36,7 +36,10 @@ func (m Model) DifferencesOverTime(q Query, got Result) (differences []string) {
 			if defined && (q.Function != "rate" || sampled[cell] != nil) {
 				expected[cell] = true
 				if value, ok := got[cell]; !ok || !(math.Abs(value-want) <= tolerance) {
-					differences = append(differences, fmt.Sprintf("%v is %v (present: %v), want %v", cell, value, ok, want))
+					differences = append(
+						differences,
+						fmt.Sprintf("%v is %v (present: %v), want %v", cell, value, ok, want),
+					)
 				}
 			}
 			from = end
