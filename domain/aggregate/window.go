@@ -229,6 +229,10 @@ func (w Window) bounds(t metric.Timestamp) (start, end metric.Timestamp) {
 	if w.width == 0 {
 		return metric.TimestampMin, metric.TimestampMax + 1
 	}
+	if w.calendar != nil {
+		first, next := w.calendar.bounds(int64(t))
+		return metric.Timestamp(first), metric.Timestamp(next)
+	}
 	start = w.Start(t)
-	return start, w.End(start)
+	return start, start + metric.Timestamp(w.width)
 }
