@@ -84,6 +84,9 @@ func (m *member) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
 // Shortage implements ingest.Space.
 func (m *member) Shortage(isFull bool) cluster.Shortage { return m.owners.Shortage(isFull) }
 
+// FlushFails implements ingest.Space.
+func (m *member) FlushFails() bool { return m.flushFailures.Describe(m.replication) != "" }
+
 func dialFor(peers *rpc.Peers, purpose link.Purpose) func(context.Context, cluster.NodeID) (net.Conn, error) {
 	return func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
 		return peers.Dial(ctx, node, purpose)

@@ -14,6 +14,8 @@ import (
 type Space interface {
 	// Shortage returns, without blocking, the shards that lack space, given whether this node's own disk is full.
 	Shortage(isFull bool) cluster.Shortage
+	// FlushFails reports, without blocking, whether the last flush of a shard failed on this node.
+	FlushFails() bool
 }
 
 // admission is what a write needs before it is proposed.
@@ -40,7 +42,8 @@ func (r *Recorder) admitTo(ctx context.Context, a admission) error {
 	if shortage := r.options.Space.Shortage(isFull); shortage.Exists() && a.touches(shortage.Shards) {
 		return fault.Newf(fault.DiskFull, "disk_full", "%v; free some space, or delete samples", shortage)
 	}
-	if isFull {
+	// Without a flush, no memory will be freed. The replica's memory is then bounded by the space left for its Raft log.
+	if isFull && !r.options.Space.FlushFails() {
 		return gate.AwaitMemory(ctx, a.bytes)
 	}
 	return nil

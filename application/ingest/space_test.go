@@ -20,6 +20,13 @@ type shortages map[bool]cluster.Shortage
 
 func (s shortages) Shortage(isFull bool) cluster.Shortage { return s[isFull] }
 
+type space struct {
+	shortages
+	flushFails bool
+}
+
+func (s space) FlushFails() bool { return s.flushFails }
+
 func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 	batch := observations(t, 1)
 	own := newNode(t, 2).options().Shards.Of(batch[0].Series())
@@ -30,6 +37,7 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 		disk, memory error // of the gateway
 		space        shortages
 		useReserve   bool
+		flushFails   bool
 	}
 	f := func(s situation, want string) {
 		t.Helper()
@@ -39,7 +47,7 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 		gate.EXPECT().AwaitMemory(gomock.Any(), gomock.Any()).Return(s.memory).AnyTimes()
 		n := newNode(t, 2)
 		o := n.options()
-		o.WriteGate, o.Space = gate, s.space
+		o.WriteGate, o.Space = gate, space{s.space, s.flushFails}
 		reply, err := ingest.New(o).Record(t.Context(),
 			inbound.RecordRequest{Observations: batch, UseReserve: s.useReserve})
 		if want == "" && (err != nil || reply.Stored != 1) {
@@ -51,7 +59,14 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 	}
 	full := fault.New(fault.DiskFull, "disk_full", "no space")
 	f(situation{disk: full}, "")
-	f(situation{disk: full, memory: fault.New(fault.Exhausted, "memtable_full", "no memory")}, "no memory")
+	noMemory := fault.New(fault.Exhausted, "memtable_full", "no memory")
+	f(situation{disk: full, memory: noMemory}, "no memory")
+	f(situation{disk: full, memory: noMemory, flushFails: true}, "")
+	f(
+		situation{disk: full, memory: noMemory, flushFails: true, space: shortages{true: here}},
+		"the disk is full on a, b",
+	)
+	f(situation{disk: noMemory, flushFails: true}, "no memory")
 	f(situation{disk: fault.New(fault.Unavailable, "second_cluster", "a rival")}, "a rival")
 	f(situation{disk: full, space: shortages{true: here}}, "the disk is full on a, b")
 	f(situation{space: shortages{true: here}}, "")
