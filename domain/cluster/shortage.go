@@ -19,13 +19,11 @@ func (s *State) Shortage(full []NodeID) (shortage Shortage) {
 		return shortage
 	}
 	for i, p := range s.shards {
-		var nodes []NodeID
-		for _, r := range p.Replicas {
-			if slices.Contains(full, r.Node) {
-				nodes = append(nodes, r.Node)
-			}
+		nodes := blockingNodes(p.Replicas, full)
+		if len(nodes) == 0 && len(p.Departing) > 0 { // these vote until their successors have caught up
+			nodes = blockingNodes(slices.Concat(p.Replicas, p.Departing), full)
 		}
-		if withSpace := len(p.Replicas) - len(nodes); withSpace <= len(p.Replicas)/2 {
+		if len(nodes) > 0 {
 			shortage.Shards = append(shortage.Shards, shard.ID(i))
 			shortage.Nodes = append(shortage.Nodes, nodes...)
 		}
@@ -33,6 +31,19 @@ func (s *State) Shortage(full []NodeID) (shortage Shortage) {
 	slices.SortFunc(shortage.Nodes, func(a, b NodeID) int { return strings.Compare(a.text, b.text) })
 	shortage.Nodes = slices.Compact(shortage.Nodes)
 	return shortage
+}
+
+// blockingNodes returns the full nodes of the replicas if the others are no quorum.
+func blockingNodes(replicas []Replica, full []NodeID) (nodes []NodeID) {
+	for _, r := range replicas {
+		if slices.Contains(full, r.Node) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	if withSpace := len(replicas) - len(nodes); withSpace > len(replicas)/2 {
+		return nil
+	}
+	return nodes
 }
 
 // Exists reports whether any shard lacks space.
