@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,9 @@ import (
 
 // sparingReplicasMin is the size from which a Raft group keeps its quorum without one replica.
 const sparingReplicasMin = 3
+
+// reliableFreeBytesMin is the disk space without which a replica may stop at any write. A node needs as much to start.
+const reliableFreeBytesMin = 128 << 20
 
 // The parts of the response to GET /cluster that node wait needs. It guards upgrades, so it must work with the last
 // release, which lacks cut_from and disk_failed.
@@ -25,6 +29,8 @@ type (
 		LastHeardMillis    *int64   `json:"last_heard_ms"`
 		CutFrom            []string `json:"cut_from"`
 		DiskFailed         bool     `json:"disk_failed"`
+		DiskFreeBytes      *int64   `json:"disk_free_bytes"`
+		Problems           map[string]string
 	}
 	shardResponse struct {
 		Leader   string
@@ -93,6 +99,17 @@ func (p progress) nodeObstacle(id string) string {
 		return id + " has not reported"
 	case n.DiskFailed:
 		return "the disk of " + id + " has failed"
+	}
+	return ""
+}
+
+// storageObstacle returns why a node that keeps up now is about to fall behind, or "".
+func (n memberResponse) storageObstacle() string {
+	switch {
+	case n.DiskFreeBytes != nil && *n.DiskFreeBytes < reliableFreeBytesMin:
+		return n.ID + " has almost no disk space left"
+	case n.Problems["flush_failed"] != "":
+		return n.ID + " cannot flush"
 	}
 	return ""
 }
@@ -183,7 +200,7 @@ func (p progress) quorumObstacles(
 			missing++
 			continue
 		}
-		obstacle := obstacleOf(r)
+		obstacle := cmp.Or(obstacleOf(r), p.now.member(r.Node).storageObstacle())
 		for _, other := range p.now.member(r.Node).CutFrom {
 			if obstacle == "" && isAffected && other != node && isOn(voters, other) {
 				obstacle = fmt.Sprintf("%s and %s cannot reach each other", min(r.Node, other), max(r.Node, other))

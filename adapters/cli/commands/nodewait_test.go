@@ -24,6 +24,12 @@ func described(commit uint64, descriptions ...string) *replicationResponse {
 				n.Version = ""
 			case "stalled":
 				n.DiskFailed = true
+			case "full":
+				n.DiskFreeBytes, n.Problems = new(int64(400<<20)), map[string]string{"disk_full": "400MiB free"}
+			case "exhausted":
+				n.DiskFreeBytes = new(int64(428 << 10))
+			case "unflushed":
+				n.Problems = map[string]string{"flush_failed": "shard 0: no space"}
 			case "lagging":
 				r.Applied = new(commit - 20)
 			case "behind":
@@ -71,6 +77,10 @@ func TestObstaclesToStop(t *testing.T) {
 	f("b has not reported"+both, "a", "b dying", "c")
 	f("b has not reported"+both, "a", "b unheard", "c")
 	f("the disk of b has failed"+both, "a", "b stalled", "c")
+	f("", "a", "b full", "c")
+	f("", "a exhausted unflushed", "b", "c")
+	f("b has almost no disk space left"+both, "a", "b exhausted", "c")
+	f("b cannot flush"+both, "a", "b unflushed", "c")
 	for _, state := range []string{"behind", "outdated", "opening", "learner"} {
 		f("c is catching up (1 shard)", "a", "b", "c "+state)
 	}
