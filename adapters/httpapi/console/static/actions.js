@@ -16,8 +16,8 @@ const verdicts = {
 const tasks = [
   {
     label: "Add a node", brief: "More capacity, more replicas", title: "Add a node", run: "Add it",
-    text: "Start it with its own NODE_ID, and all other options of a worker, or of a control node if the cluster has " +
-      "no workers; it waits. " +
+    text: "Start it with its own NODE_ID, and all other options of a control node, or of a worker if the cluster has " +
+      "only one control node; it waits. " +
       "Then enter its address here: replicas move to it without downtime.",
     path: "/cluster/nodes", method: "POST", fields: { address: ["Address", "host:8080"] }, onSingle: growDialog,
     done: ({ id }) => `${id} is a member now.`,
