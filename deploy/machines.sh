@@ -101,17 +101,38 @@ await_healthy() {
 	done
 }
 
-# await_node HOST CONDITION waits until a node is safe-to-stop or caught-up, for at most $wait_timeout. If the installed
-# program is too old for that, the one in raftmetrics.deb does it. A service that is not running is safe to stop.
-await_node() {
-	local wait="node wait --until $2 --timeout ${wait_timeout:-5m}" guard=
-	if [ "$2" = safe-to-stop ]; then guard='systemctl is-active --quiet raftmetrics || exit 0;'; fi
+# wait_on HOST GUARD ARGUMENT... runs the commands GUARD and then raftmetrics node wait on a machine. If the installed
+# program is too old for that, the one in raftmetrics.deb does it.
+wait_on() {
 	if ssh "root@$1" 'raftmetrics node wait --help 2>&1 | grep -q -e --until'; then
-		ssh "root@$1" "$guard raftmetrics $wait"
+		ssh "root@$1" "$2 raftmetrics node wait ${*:3}"
 	else
-		ssh "root@$1" "$guard"' new=$(mktemp -d -p .) && trap "rm -r $new" EXIT && dpkg-deb -x - $new &&
-			$new/usr/bin/raftmetrics' "$wait" <raftmetrics.deb
+		ssh "root@$1" "$2"' new=$(mktemp -d -p .) && trap "rm -r $new" EXIT && dpkg-deb -x - $new &&
+			$new/usr/bin/raftmetrics' "node wait ${*:3}" <raftmetrics.deb
 	fi
+}
+
+# others_can_spare HOST asks the other machines of $hosts, once each, whether a node is safe to stop.
+others_can_spare() {
+	local option other
+	option=$(ssh "root@$1" 'grep ^NODE_ID= /etc/raftmetrics/raftmetrics.conf') || return
+	[[ $option =~ ^NODE_ID=[\"\']?([A-Za-z0-9._-]+)[\"\']?$ ]] || return
+	local id=${BASH_REMATCH[1]}
+	for other in ${hosts:-}; do
+		if [ "$other" != "$1" ] && wait_on "$other" '' "$id" --until safe-to-stop --timeout 0; then return 0; fi
+	done
+	return 1
+}
+
+# await_node HOST CONDITION waits until a node is safe-to-stop or caught-up, for at most $wait_timeout. A service that
+# is not running is safe to stop. A node that hangs, is starting or is cut off cannot tell, but the others can.
+await_node() {
+	local guard=
+	if [ "$2" = safe-to-stop ]; then
+		guard='systemctl is-active --quiet raftmetrics || exit 0;'
+		if { wait_on "$1" "$guard" --until "$2" --timeout 0 || others_can_spare "$1"; } 2>/dev/null; then return 0; fi
+	fi
+	wait_on "$1" "$guard" --until "$2" --timeout "${wait_timeout:-5m}"
 }
 
 # restart_nodes HOST... restarts one node at a time, when the others keep every quorum. It stops at the first failure.
