@@ -171,7 +171,12 @@ func TestQueriesAreNarrowed(t *testing.T) {
 
 func aggregateOf(m metric.Metric) inbound.AggregateRequest {
 	return inbound.AggregateRequest{
-		Request: aggregate.Request{Query: must(aggregate.NewQuery(aggregate.QuerySpec{Metric: m}))},
+		Request: aggregate.Request{
+			Query: must(
+				aggregate.NewQuery(aggregate.QuerySpec{Metric: m}),
+			),
+			Aggregations: aggregate.DefaultAggregations(),
+		},
 	}
 }
 
