@@ -226,7 +226,9 @@ func (a *archived) faults() []func() {
 	clocks := func(offset time.Duration, nodes ...*fleet.Node) func() {
 		return func() {
 			a.set(offset, nodes...)
+			a.queries.isClockBehind = offset < 0
 			a.use(a.Nodes)
+			a.queries.isClockBehind = false
 			a.set(0, nodes...)
 		}
 	}

@@ -28,6 +28,8 @@ type queryMaker struct {
 	*rand.Rand
 	first time.Time
 	days  int
+	// isClockBehind omits the aggregations that end now, since a node may take a moment to learn the cluster time.
+	isClockBehind bool
 }
 
 func (m queryMaker) oneOf(options ...string) string { return options[m.IntN(len(options))] }
@@ -63,6 +65,11 @@ func (m queryMaker) next() historyQuery {
 	q.kind = m.oneOf("aggregate", "aggregate", "aggregate", "promql", "promql", "sql", "latest", "listing", "export")
 	switch q.kind {
 	case "aggregate":
+		// Rates and values that hold end now, which differs from node to node.
+		if last := m.first.AddDate(0, 0, m.days); end.After(last) {
+			to = last.Format(time.RFC3339)
+			from = min(from, to)
+		}
 		q.path = "/aggregate" + m.aggregation() + "&" +
 			parameters("metric", name, "tag.app", app, "from", m.oneOf("", from, from), "to", to)[1:]
 	case "promql":
@@ -94,10 +101,12 @@ func (m queryMaker) aggregation() string {
 	if group != "" {
 		top = m.oneOf("", "3")
 	}
+	aggregations := []string{"sum,avg,min,max,count", "first,last,stddev", "increase,delta", "p50,p99,count"}
+	if !m.isClockBehind {
+		aggregations = append(aggregations, "increase,rate,delta", "integral,duration")
+	}
 	return parameters("window", window, "timezone", zone, "fill", fill, "group_by", group, "top", top,
-		"where", m.oneOf("", "", "value>40"),
-		"agg", m.oneOf("sum,avg,min,max,count", "first,last,stddev", "increase,rate,delta", "p50,p99,count",
-			"integral,duration"))
+		"where", m.oneOf("", "", "value>40"), "agg", m.oneOf(aggregations...))
 }
 
 func (m queryMaker) promQL(name string) string {

@@ -94,8 +94,10 @@ func (w *truth) send(method, path, body string) {
 // seal flushes until each node has sealed files.
 func (w *truth) seal() {
 	w.t.Helper()
-	must(w.t, fleet.Await(w.t.Context(), healMax, func(context.Context) error {
-		w.send(http.MethodPost, "/cluster/flush", "")
+	must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error {
+		if _, err := w.fleet.Nodes[0].Client.Do(ctx, http.MethodPost, "/cluster/flush", ""); err != nil {
+			return err
+		}
 		for _, n := range w.fleet.Nodes {
 			if len(files(w.t, n, "shards/*/*.sealed")) == 0 {
 				return errors.New(n.Name + " has no sealed file")
