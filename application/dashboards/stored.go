@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -98,7 +97,7 @@ func decode(d outbound.Document) (inbound.Dashboard, error) {
 // usesImportedFields reports whether a dashboard has fields that older releases would drop.
 func usesImportedFields(d inbound.Dashboard) bool {
 	hasMore := func(c inbound.Chart) bool {
-		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || isMisreadByOlderReleases(c.Queries)
+		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || importedParameter.MatchString(c.Queries)
 	}
 	hasKind := func(v inbound.Variable) bool { return v.Kind != "" }
 	return slices.ContainsFunc(d.Charts, hasMore) || slices.ContainsFunc(d.Variables, hasKind)
@@ -107,9 +106,3 @@ func usesImportedFields(d inbound.Dashboard) bool {
 // importedParameter matches a reducer, mappings or an imported unit, also in a further query, which is escaped twice.
 var importedParameter = regexp.MustCompile(
 	`(^|&|also=|%26)((reduce|mappings)(=|%3D)|unit(=|%3D)(\d|(si|suffix)[:%]))`)
-
-// isMisreadByOlderReleases reports whether their consoles would show other values for a chart, or drop its queries.
-func isMisreadByOlderReleases(queries string) bool {
-	const furtherQueriesMax = 7
-	return strings.Count("&"+queries, "&also=") > furtherQueriesMax || importedParameter.MatchString(queries)
-}

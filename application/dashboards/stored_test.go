@@ -21,7 +21,6 @@ func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
 		"row":      {Charts: []inbound.Chart{{Queries: "metric=up", Row: "Memory", RowCollapsed: true}}},
 		"reducer":  {Charts: []inbound.Chart{{Queries: "promql=up&reduce=min"}}},
 		"unit":     {Charts: []inbound.Chart{{Queries: "promql=up&also=promql%3Dup%26unit%3Dsi%253AW"}}},
-		"queries":  {Charts: []inbound.Chart{{Queries: "metric=up" + strings.Repeat("&also=metric%3Dup", 8)}}},
 		"variable": {Charts: plain, Variables: []inbound.Variable{{Name: "v", Kind: "list", Values: []string{"a"}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,5 +56,29 @@ func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
 				t.Errorf("the edit of an older console: %v, want it rejected", err)
 			}
 		})
+	}
+}
+
+// Older releases accepted any number of queries, so a program that stores many need not know of imports.
+func TestManyQueriesMakeNoImportedDashboard(t *testing.T) {
+	s, documents := newService(t)
+	document := stored
+	documents.Fence(gomock.Any()).AnyTimes()
+	documents.Get(kind, "team").AnyTimes().
+		DoAndReturn(func(_, _ string) (outbound.Document, error) { return document, nil })
+	documents.Put(gomock.Any(), gomock.Any()).Times(2).
+		DoAndReturn(func(_ context.Context, put outbound.Document) (outbound.Document, error) {
+			document = put
+			document.Revision++
+			return document, nil
+		})
+	d := team
+	d.Charts = []inbound.Chart{{Queries: "metric=up" + strings.Repeat("&also=metric%3Dup", 8)}}
+	for range 2 {
+		got, err := s.SetDashboard(t.Context(), d)
+		if err != nil || got.Imported {
+			t.Fatalf("SetDashboard = %+v, %v, want an ordinary dashboard", got, err)
+		}
+		d.Revision = got.Revision
 	}
 }
