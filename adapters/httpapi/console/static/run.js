@@ -46,7 +46,7 @@ async function inCommonWindows(all) {
   return all.map((query) => ({ ...query, window, step: window }));
 }
 
-// runInstant is like runQueries for instantRequest. Each of rows has the labels, name, value and unit of a series, and
+// runInstant is like runQueries for valueRequests. Each of rows has the labels, name, value and unit of a series, and
 // the index of its query in all and results. A value is a number, a string or a native histogram. A range vector has a
 // row for each sample, with its time. For the table of a single SQL query, sqlRows has the response. Rows in the
 // unit of the first query have the level that the chart's thresholds give them.
