@@ -42,6 +42,7 @@ func TestRules(t *testing.T) {
 	u.run("the preview agrees with the evaluator", previewAgreesWithEvaluator)
 	u.run("the preview agrees with the state machine", previewAgreesWithAdvance)
 	u.run("the preview finds what would fail", failingRules)
+	u.run("a closed editor sends no requests", closedEditor)
 	u.run("the preview says what it omits", previewOfTooMuch)
 	u.run("a thousand rules", manyRules)
 	u.run("the preview draws the group's evaluations", previewDrawsEvaluations)
@@ -228,6 +229,24 @@ func failingRules(t *testing.T, u *user) {
 	u.press(kb.Tab)
 	u.see("Would have failed", "the same labels")
 	u.ruleRequest(http.MethodDelete, "/rules/limited", "")
+}
+
+// closedEditor leaves before the pause after typing has passed. The test's longer timer fires after the editor's.
+func closedEditor(t *testing.T, u *user) {
+	t.Helper()
+	u.ruleRequest(http.MethodPut, "/rules/closed", "groups: [{name: g, rules: [{alert: A, expr: heat > 1}]}]")
+	u.visit("#/alerts?view=rules&file=api/closed&group=g&rule=A")
+	u.see("Would have fired")
+	u.script(`const sent = [];
+		const send = fetch;
+		addEventListener("hashchange", () => {
+			window.fetch = (path, options) => (sent.push(String(path)), send(path, options));
+			setTimeout(() => Object.assign(window, { fetch: send, sentAfterClosing: sent }), 1000);
+		}, { once: true });
+		document.querySelector("[name=expr]").dispatchEvent(new Event("input", { bubbles: true }));
+		location.hash = "#/metrics"`)
+	u.await(`window.sentAfterClosing?.every((path) => !path.includes("/rules/closed"))`)
+	u.ruleRequest(http.MethodDelete, "/rules/closed", "")
 }
 
 func manyRules(t *testing.T, u *user) {

@@ -67,6 +67,7 @@ class Editor {
       // An expression is mostly invalid while it is typed. The preview reports that when it is complete.
       if (target.name === "expr") this.typing = setTimeout(() => this.compose().catch(() => {}), typingPause);
     };
+    signal.addEventListener("abort", () => clearTimeout(this.typing));
     const onkeydown = (event) => {
       if (event.key !== "Enter" || event.target.name !== "threshold") return;
       event.preventDefault(); // it previews, as in the expression
