@@ -385,7 +385,7 @@ func reportBug(p *production) {
 		for host in 10.0.0.1 10.0.0.3; do
 			grep -q node_id $host-health
 			grep -q ^raftmetrics_ $host-metrics
-			grep -q orders $host-queries
+			grep -qF '"slowest":[{' $host-queries
 			for profile in heap goroutine cpu; do gzip -t < $host-$profile; done
 		done
 		cd ..`)
