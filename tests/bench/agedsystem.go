@@ -118,7 +118,7 @@ func (s *agedSystem) restart(ctx context.Context, remove ...string) {
 		}
 		return err
 	})
-	s.do("restart", func() error { return s.awaitIdle(ctx) })
+	s.do("restart", func() error { return s.awaitIdleAfterStart(ctx) })
 }
 
 func (s *agedSystem) restartCluster(ctx context.Context, whileDown func(dir string) error) error {

@@ -148,7 +148,7 @@ func (t *trial) restart(ctx context.Context, all []figures) error {
 			return err
 		}
 		t.systems[i], all[i][rowStartTime] = started, time.Since(began).Seconds()
-		if err := started.awaitIdle(ctx); err != nil {
+		if err := started.awaitIdleAfterStart(ctx); err != nil {
 			return err
 		}
 		memory, err := node.MemoryOf(started.pids...)

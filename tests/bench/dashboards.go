@@ -109,7 +109,7 @@ func (t *trial) startAndReport(ctx context.Context) error {
 	if err := t.start(ctx); err != nil {
 		return err
 	}
-	if err := onAll(t.systems, func(_ int, s *system) error { return s.awaitIdle(ctx) }); err != nil {
+	if err := onAll(t.systems, func(_ int, s *system) error { return s.awaitIdleAfterStart(ctx) }); err != nil {
 		return err
 	}
 	starts, err := t.describeStarts()

@@ -88,7 +88,7 @@ func (e *events) measureAll(ctx context.Context, folder, stage string, queries .
 	}
 	e.archivedNode = archivedNode{s, node.NewClient(s.urls[0], 1).WithTimeout(settleDurationMax)}
 	defer e.api.Close()
-	err = s.awaitIdle(ctx)
+	err = s.awaitIdleAfterStart(ctx)
 	for _, q := range queries {
 		if failure := e.measure(ctx, stage, q); failure != nil {
 			err = errors.Join(err, fmt.Errorf("%d events, %s, %s: %w", e.count, stage, q.name, failure))

@@ -158,7 +158,7 @@ func (s *system) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.awaitIdle(ctx)
+	return s.awaitIdleAfterStart(ctx)
 }
 
 // describeStarts returns what each system has used since its start. That belongs beside the figures of first runs,

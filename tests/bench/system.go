@@ -147,6 +147,15 @@ func (s *system) awaitIdle(ctx context.Context) error {
 	}
 }
 
+// awaitIdleAfterStart also waits for a node to warm its cache. That begins a second after the start, and until then the
+// node seems idle.
+func (s *system) awaitIdleAfterStart(ctx context.Context) error {
+	if err := fleet.Pause(ctx, time.Second); err != nil {
+		return err
+	}
+	return s.awaitIdle(ctx)
+}
+
 // startNode starts one node with its data in folder. It listens on IPv4 as the peer does, because the CPU cost of IPv6
 // differs, notably where Docker filters IPv4.
 func startNode(ctx context.Context, o options, folder string) (*system, error) {
