@@ -42,7 +42,7 @@ func TestNewestBackupIsNoGuess(t *testing.T) {
 func TestRestorePastDamage(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.start("sealing", "RAFTMETRICS_TEST_SEAL_BYTES=1024")
+	s.start("sealing", "RAFTMETRICS_TEST_SEAL_BYTES=16") // so that no file is small enough to be merged
 	s.write(100, 0)
 	s.run(0, "flush", "")
 	s.run(0, "backup create nightly.tar", "")
