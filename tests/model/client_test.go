@@ -72,6 +72,7 @@ func (w *world) isExcused(r reach) bool {
 func (w *world) await(delay time.Duration, do request) error {
 	return retry(w.ctx, delay+*patienceFlag, func(ctx context.Context) error {
 		err := do(ctx, w.gateway().Client)
+		w.progress.attempted(err)
 		if isTransient(err) {
 			return cmp.Or(w.checkProcesses(), err)
 		}
@@ -82,6 +83,7 @@ func (w *world) await(delay time.Duration, do request) error {
 func retry(ctx context.Context, limit time.Duration, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	began := time.Now()
 	var last error
 	for pause := 20 * time.Millisecond; ; pause = min(pause*3/2, 2*time.Second) {
 		err := do(ctx)
@@ -92,7 +94,7 @@ func retry(ctx context.Context, limit time.Duration, do func(context.Context) er
 			last = err
 		}
 		if fleet.Pause(ctx, pause) != nil {
-			return fmt.Errorf("after %v: %s", limit, last.Error()) // no longer transient
+			return fmt.Errorf("after %v: %s", time.Since(began).Round(time.Second), last.Error()) // no longer transient
 		}
 	}
 }

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -40,7 +41,7 @@ func run(t *testing.T, s script, total *tally) (first string) {
 		if (isLate && i < len(s.steps)) || slices.Contains(failed, st.name) {
 			continue
 		}
-		err := w.execute(&st)
+		err := w.execute(&st, i+1)
 		if errors.Is(err, errSkip) {
 			continue
 		}
@@ -70,7 +71,7 @@ func run(t *testing.T, s script, total *tally) (first string) {
 }
 
 // execute takes a step, and notes in it what it did.
-func (w *world) execute(st *step) error {
+func (w *world) execute(st *step, number int) error {
 	r := rowNamed(st.name)
 	lacks := func(feature string) bool { return !w.has(feature) }
 	if slices.ContainsFunc(strings.Fields(r.needs), lacks) ||
@@ -81,7 +82,12 @@ func (w *world) execute(st *step) error {
 	w.rand = stream(st.seed, st.name)
 	w.turn = w.rand.IntN(12)
 	st.note = time.Now().UTC().Format("15:04:05.0")
+	stop := w.progress.watch(os.Stdout, fmt.Sprintf("%s: step %d, %s,", w.t.Name(), number, st.name))
+	defer stop()
 	err := r.do(w)
+	if w.ctx.Err() != nil {
+		return fmt.Errorf("%w; the step has ended with: %s", context.Cause(w.ctx), fmt.Sprint(err))
+	}
 	w.growth.sample(w)
 	return cmp.Or(w.checkProcesses(), w.checkNotifications(), err)
 }

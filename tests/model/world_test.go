@@ -33,6 +33,7 @@ type world struct {
 	began    time.Time
 	total    *tally
 	growth   growth
+	progress progress
 	pastLogs map[*fleet.Node]string // of the previous process
 
 	step   *step
@@ -65,7 +66,7 @@ type world struct {
 func newWorld(t *testing.T, s script, total *tally) *world {
 	t.Helper()
 	w := &world{
-		t: t, ctx: t.Context(), dir: t.TempDir(), features: s.features, store: s3test.Start(t),
+		t: t, ctx: untilTimeLimit(t), dir: t.TempDir(), features: s.features, store: s3test.Start(t),
 		inbox: startInbox(t), sink: writesink.Start(t),
 		began: time.Now(), total: total, growth: growth{}, pastLogs: map[*fleet.Node]string{}, step: &step{},
 		doomed: map[*fleet.Node]bool{}, snapshots: map[*fleet.Node]snapshot{}, samples: oracle.Model{},
