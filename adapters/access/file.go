@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -234,11 +234,11 @@ func parseLimits(c *Caller, words []string) error {
 // parseUntil parses the expiry of a token. A date without a time means the end of that day.
 func parseUntil(text string) (time.Time, error) {
 	now := time.Now()
-	at, err := aggregate.ParseTime("until", text, now, true)
+	at, err := calendar.ParseTime("until", text, now, true)
 	if err != nil {
 		return time.Time{}, err
 	}
-	if later, err := aggregate.ParseTime("until", text, now.Add(time.Hour), true); err != nil || later != at {
+	if later, err := calendar.ParseTime("until", text, now.Add(time.Hour), true); err != nil || later != at {
 		return time.Time{}, fault.Field("until", "is "+strconv.Quote(text)+", which depends on when the file is read",
 			"a day such as 2027-01-31")
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -28,8 +29,8 @@ func estimateBytes(results []aggregate.Result, aggregations int) int {
 
 // resultOptions select the optional fields of a result.
 type resultOptions struct {
-	approximate bool            // the error bound of quantiles
-	zone        *aggregate.Zone // the start of each window in this zone, unless nil
+	approximate bool           // the error bound of quantiles
+	zone        *calendar.Zone // the start of each window in this zone, unless nil
 }
 
 // writeResults appends the results for several metrics.
@@ -103,7 +104,7 @@ func appendWarnings(b []byte, warnings []string) []byte {
 }
 
 // writeGroup appends the field with the values of r's current group. heads is nil for a query without windows.
-func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads, zone *aggregate.Zone) {
+func writeGroup(t *response.Encoder, r *aggregate.ResultReader, heads *windowHeads, zone *calendar.Zone) {
 	if heads == nil {
 		t.Buf = append(t.Buf, `"aggregations":`...)
 		r.NextWindow()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -55,7 +56,7 @@ func byHostAndHour(tb testing.TB) aggregate.Query {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	window, err := aggregate.ParseWindow("1h")
+	window, err := calendar.ParseWindow("1h")
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -7,13 +7,14 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // TestRelativeTimesUseClusterTime sends relative times to a node whose own clock differs from the cluster's.
 func TestRelativeTimesUseClusterTime(t *testing.T) {
 	rg := newRig(t, nil)
-	var requested []aggregate.TimeRange
+	var requested []calendar.TimeRange
 	rg.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).AnyTimes().
 		DoAndReturn(func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
 			requested = append(requested, req.Query.Range())

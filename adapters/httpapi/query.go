@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -190,7 +191,7 @@ func aggregateRequest(p params.Params, spec *aggregate.QuerySpec) (req inbound.A
 		}
 	}
 	from, _ := p.Get("from")
-	req.Now, req.EndsNow = metric.Timestamp(p.Now.UnixMicro()), aggregate.IsRelativeTime(from)
+	req.Now, req.EndsNow = metric.Timestamp(p.Now.UnixMicro()), calendar.IsRelativeTime(from)
 	if req.HoldLimit, err = parseHold(p, &req.Request); err != nil {
 		return req, err
 	}
@@ -255,7 +256,7 @@ func parseSpec(p params.Params, spec *aggregate.QuerySpec) (err error) {
 		return err
 	}
 	if text, given := p.Get("window"); given {
-		if spec.Window, err = aggregate.ParseWindowIn(text, p.Zone); err != nil {
+		if spec.Window, err = calendar.ParseWindowIn(text, p.Zone); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -51,7 +51,7 @@ func pageRequest(p params.Params, all inbound.SamplesRequest, asStored bool) (*i
 		return nil, fault.Field("cursor", "does not belong to this query",
 			"the value of "+headerNext+" from the previous page")
 	}
-	req.Selector.Range, err = aggregate.NewTimeRange(&from, &to)
+	req.Selector.Range, err = calendar.NewTimeRange(&from, &to)
 	return req, err
 }
 

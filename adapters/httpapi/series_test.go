@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/deletion"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -126,7 +126,7 @@ func TestGoldenDelete(t *testing.T) {
 	var tr transcript
 	var failure error
 	rg.deletions.instead = func(_ context.Context, d inbound.SeriesDeletion) (inbound.DeleteReply, error) {
-		whole := d.Range == aggregate.AllTime()
+		whole := d.Range == calendar.AllTime()
 		return inbound.DeleteReply{Samples: 17, Counted: whole, ArchivePending: !whole}, failure
 	}
 	f := func(target string, err error) {
@@ -150,7 +150,7 @@ func TestDeleteNamesMetricAndRange(t *testing.T) {
 	rg := newRig(t, nil)
 	f := func(target, name string, from, to *metric.Timestamp) {
 		t.Helper()
-		want, err := aggregate.NewTimeRange(from, to)
+		want, err := calendar.NewTimeRange(from, to)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -93,14 +94,14 @@ func (s *Server) getIngestSummary(x *response.Exchange, r *http.Request, _ map[s
 	return x.SendValue(r, http.StatusOK, summary)
 }
 
-func ingestRange(now time.Time) (aggregate.TimeRange, error) {
+func ingestRange(now time.Time) (calendar.TimeRange, error) {
 	end := now.Add(-ingestDelay)
 	from, errFrom := metric.TimestampOf(end.Add(-ingestWindow + time.Microsecond)) // both ends are inclusive
 	to, errTo := metric.TimestampOf(end)
 	if err := errors.Join(errFrom, errTo); err != nil {
-		return aggregate.TimeRange{}, err
+		return calendar.TimeRange{}, err
 	}
-	return aggregate.NewTimeRange(&from, &to)
+	return calendar.NewTimeRange(&from, &to)
 }
 
 // countSamples returns 0 for a metric that was deleted after it was listed.

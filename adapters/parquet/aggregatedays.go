@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -88,7 +88,7 @@ func (f *folder) addRollups(ctx context.Context, kind rollupKind, files []object
 
 // windowsOf returns the starts of the windows of some days. It also divides their month into slots of a width, and
 // returns for each the index of its window, or rejected.
-func windowsOf(w aggregate.Window, days month, width int64) (starts []metric.Timestamp, slots []int64) {
+func windowsOf(w calendar.Window, days month, width int64) (starts []metric.Timestamp, slots []int64) {
 	origin := int64(days.first().Start())
 	slots = slices.Repeat([]int64{rejected}, int((spanOf(days[len(days)-1].Day).To+1-origin)/width))
 	for _, v := range days {

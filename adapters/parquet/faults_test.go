@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -27,7 +28,7 @@ func TestBadObjectIsNamed(t *testing.T) {
 	t.Parallel()
 	written := threeParts(t, Options{})
 	// The query needs every object.
-	q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Window: must(aggregate.ParseWindow("90m"))}))
+	q := must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m"), Window: must(calendar.ParseWindow("90m"))}))
 	files := []string{"manifest.json", "series-00002.parquet", "hours-00001.parquet", "samples-00000.parquet"}
 	for code, spoil := range map[string]func(s *fakeStore, name string){
 		"archive_object_missing": func(s *fakeStore, name string) { delete(s.objects, name) },

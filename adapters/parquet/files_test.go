@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -98,7 +99,7 @@ func TestRewriteSharesUnchangedParts(t *testing.T) {
 	t.Parallel()
 	f, start := threeParts(t, Options{}), int64(someDay.Start())
 	old := f.view.Versions[0]
-	rewrite := func(matchers metric.Matchers, r aggregate.TimeRange) (archive.Version, bool) {
+	rewrite := func(matchers metric.Matchers, r calendar.TimeRange) (archive.Version, bool) {
 		t.Helper()
 		hidden := archive.Hidden{Tombstones: []archive.Tombstone{{Metric: named("m"), Matchers: matchers, Range: r}}}
 		v, some, err := f.Rewrite(t.Context(), "", old, "second", hidden)
@@ -108,7 +109,7 @@ func TestRewriteSharesUnchangedParts(t *testing.T) {
 	if v, some := rewrite(withN("1"), between(start+1, start+2)); v != old || !some {
 		t.Errorf("with a tombstone between two samples: %v, %v, want the old version", v, some)
 	}
-	if _, some := rewrite(metric.Matchers{}, aggregate.TimeRange{}); some || len(f.store.created) != 10 {
+	if _, some := rewrite(metric.Matchers{}, calendar.TimeRange{}); some || len(f.store.created) != 10 {
 		t.Errorf("with all hidden: %v, and %v were created", some, f.store.created)
 	}
 	v, _ := rewrite(withN("1"), between(start, start))
@@ -131,9 +132,9 @@ func TestQueriesFetchOnlyWhatTheyNeed(t *testing.T) {
 			t.Errorf("fetched %v files of series, hours and samples, want %v", got, want)
 		}
 	}
-	partials := func(window string, r aggregate.TimeRange) int64 {
+	partials := func(window string, r calendar.TimeRange) int64 {
 		spec := aggregate.QuerySpec{Metric: named("m"), Matchers: withN("1"), Range: r}
-		spec.Window = must(aggregate.ParseWindow(window))
+		spec.Window = must(calendar.ParseWindow(window))
 		return must(f.ArchivePartials(t.Context(), f.view, must(aggregate.NewQuery(spec)))).SamplesRead
 	}
 	must(f.ArchiveSeries(t.Context(), f.view, must(metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics}))))
@@ -146,9 +147,9 @@ func TestQueriesFetchOnlyWhatTheyNeed(t *testing.T) {
 	}))))
 	_, _, err := f.ArchiveLatest(t.Context(), f.view, named("m"), metric.Matchers{})
 	check(t, err)
-	partials("1d", aggregate.AllTime())
+	partials("1d", calendar.AllTime())
 	fetched(3, 0, 1)
-	partials("1h", aggregate.AllTime())
+	partials("1h", calendar.AllTime())
 	fetched(3, 1, 1)
 	if got := partials("1d", between(start+1, metric.AllTime.To)); got != 3 {
 		t.Errorf("read %d samples, want the 3 of the first hour", got)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -230,7 +231,7 @@ func TestTooManyCellsAreLeftToAWalk(t *testing.T) {
 		all = append(all, regular(fmt.Sprintf(`m{pod="%05d"}`, i), someDay, 1))
 	}
 	f.write(t, someDay, sourceOf(all...))
-	spec := aggregate.QuerySpec{Metric: named("m"), GroupBy: []string{"pod"}, Window: must(aggregate.ParseWindow("1h"))}
+	spec := aggregate.QuerySpec{Metric: named("m"), GroupBy: []string{"pod"}, Window: must(calendar.ParseWindow("1h"))}
 	if got := len(f.groups(t.Context(), spec)); got != pods {
 		t.Errorf("got %d groups, want %d", got, pods)
 	}
@@ -258,7 +259,7 @@ func BenchmarkMonths(b *testing.B) {
 		return len(f.list(ctx, metric.ListingSpec{Kind: metric.ListTagValues, Key: "namespace", Matchers: matchers}))
 	}
 	by := func(window string) int {
-		w := must(aggregate.ParseWindow(window))
+		w := must(calendar.ParseWindow(window))
 		return len(f.groups(ctx, aggregate.QuerySpec{Metric: m, GroupBy: []string{"namespace"}, Window: w}))
 	}
 	lead := aggregate.QuerySpec{Metric: m, Matchers: unknown, Detail: aggregate.DetailEnds | aggregate.DetailNewest}

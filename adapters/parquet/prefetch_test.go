@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
 // TestAggregationsFetchAhead has a store that serves no file of one kind until it has several requests for them.
@@ -37,7 +38,7 @@ func TestAggregationsFetchAhead(t *testing.T) {
 			}
 			return nil
 		}
-		spec := aggregate.QuerySpec{Metric: named("m"), Window: must(aggregate.ParseWindow(window)), Detail: detail}
+		spec := aggregate.QuerySpec{Metric: named("m"), Window: must(calendar.ParseWindow(window)), Detail: detail}
 		_, err := f.ArchivePartials(ctx, f.view, must(aggregate.NewQuery(spec)))
 		if n, held := requests.Load(), f.cache.aheadBytes.Load(); err != nil || n != days || held != 0 {
 			t.Errorf("error %v, %d requests, %d bytes still held; want none, %d and 0", err, n, held, days)

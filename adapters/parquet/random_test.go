@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -181,7 +182,7 @@ func (w *world) time() int64 {
 	return max(start, start+w.Int64N(worldDays*24*hourMicros/step)*step-pick[int64](w, 0, 0, 1))
 }
 
-func (w *world) timeRange() aggregate.TimeRange {
+func (w *world) timeRange() calendar.TimeRange {
 	a, b := w.time(), w.time()
 	return between(pick(w, min(a, b), min(a, b), metric.AllTime.From), pick(w, max(a, b), max(a, b), metric.AllTime.To))
 }
@@ -270,13 +271,13 @@ func (w *world) compare(t *testing.T, rounds int) {
 }
 
 func (w *world) request() aggregate.Request {
-	zone := aggregate.NewZone(time.FixedZone("", pick(w, 0, 3600, 19800)))
+	zone := calendar.NewZone(time.FixedZone("", pick(w, 0, 3600, 19800)))
 	spec := aggregate.QuerySpec{
 		Metric: w.metric(), Matchers: w.matchers(), Range: w.timeRange(),
 		GroupBy: pick(w, nil, []string{"host"}, []string{"zone", "host"}),
 	}
 	if text := pick(w, "", "", "10m", "1h", "90m", "6h", "1d", "1d", "1mo"); text != "" {
-		spec.Window = must(aggregate.ParseWindowIn(text, zone))
+		spec.Window = must(calendar.ParseWindowIn(text, zone))
 	}
 	if w.IntN(3) == 0 {
 		spec.Where = must(aggregate.NewWhere(aggregate.Comparison(1+w.IntN(6)), pick(w, -100, 0, 5, 70.0)))

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -156,8 +156,8 @@ func regular(key string, day archive.Day, n int) rawdata.Series {
 
 func named(name string) metric.Metric { return must(metric.New(name)) }
 
-func between(from, to int64) aggregate.TimeRange {
-	return must(aggregate.NewTimeRange(new(metric.Timestamp(from)), new(metric.Timestamp(to))))
+func between(from, to int64) calendar.TimeRange {
+	return must(calendar.NewTimeRange(new(metric.Timestamp(from)), new(metric.Timestamp(to))))
 }
 
 // sample is comparable bit for bit.

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -69,7 +69,7 @@ func (e *Engine) Exemplars(
 		return nil, err
 	}
 	first, last := micros(from.UnixMilli(), 0), micros(to.UnixMilli(), microsPerMilli-1)
-	span, err := aggregate.NewTimeRange(&first, &last)
+	span, err := calendar.NewTimeRange(&first, &last)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (e *Engine) Metadata(
 	}
 	first := micros(now.Add(-metadataAgeMax).UnixMilli(), 0)
 	selector := rawdata.Selector{Metric: of}
-	if selector.Range, err = aggregate.NewTimeRange(&first, nil); err != nil {
+	if selector.Range, err = calendar.NewTimeRange(&first, nil); err != nil {
 		return nil, err
 	}
 	if name != "" {

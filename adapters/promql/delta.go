@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -121,7 +121,7 @@ func (q *querier) rereadSince(
 	ctx context.Context, of *source, from metric.Timestamp, keys []string, deltas map[string]*series,
 ) error {
 	to := of.selector.Range.To()
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}

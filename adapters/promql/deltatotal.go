@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -22,7 +23,7 @@ type history struct {
 // historiesOf returns the history of each of some delta series of a source, by key. The nodes compute the sums from
 // rollups. It returns nil if they cannot, because a sum overflows or a limit of aggregations is exceeded.
 func (q *querier) historiesOf(ctx context.Context, of *source, wanted []metric.Series) (map[string]*history, error) {
-	before, err := aggregate.NewTimeRange(nil, new(micros(of.set.from, 0)-1))
+	before, err := calendar.NewTimeRange(nil, new(micros(of.set.from, 0)-1))
 	if err != nil {
 		return nil, nil //nolint:nilerr // The range has no beginning.
 	}
@@ -122,7 +123,7 @@ func (s *series) readHistory() (_ *iterator, release func()) {
 	set := *s.source.set
 	set.querier = &querier{queryable: set.querier.queryable, batchMemory: outbound.NewMemoryScope(set.querier.memory)}
 	set.readsAtOnce = false
-	of := &source{set: &set, selector: rawdata.Selector{Metric: s.source.selector.Metric, Range: aggregate.AllTime()}}
+	of := &source{set: &set, selector: rawdata.Selector{Metric: s.source.selector.Metric, Range: calendar.AllTime()}}
 	return &iterator{
 		series: &series{
 			labels:   s.labels,

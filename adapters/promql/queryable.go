@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -221,7 +222,7 @@ func (q *querier) sourcesOf(ctx context.Context, s *seriesSet, b branch) ([]sour
 	if err != nil || from > to {
 		return nil, err
 	}
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -31,7 +32,7 @@ func (s *source) widen() bool {
 		return false
 	}
 	from, to := max(metric.TimestampMin, micros(s.set.from, 0)-histogramLead), s.selector.Range.To()
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil || span == s.selector.Range && !s.selector.Newest {
 		return false
 	}
@@ -52,7 +53,7 @@ type request struct {
 func (r request) selector() (s rawdata.Selector, err error) {
 	s = r.source.selector
 	s.Keys = r.keys
-	s.Range, err = aggregate.TimeRangeOf(r.span.Intersect(s.Range.Interval()))
+	s.Range, err = calendar.TimeRangeOf(r.span.Intersect(s.Range.Interval()))
 	return s, err
 }
 

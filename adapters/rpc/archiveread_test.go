@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -95,7 +96,7 @@ func TestReadsOfShardsCarryTheBoundary(t *testing.T) {
 	t.Parallel()
 	r := newRemote(t)
 	read := consistency.Read{Shards: []shard.ID{1}, CompleteFrom: new(metric.Timestamp(0))}
-	wide, err := aggregate.NewTimeRange(read.CompleteFrom, new(metric.TimestampMax-1))
+	wide, err := calendar.NewTimeRange(read.CompleteFrom, new(metric.TimestampMax-1))
 	if err != nil {
 		t.Fatal(err)
 	}

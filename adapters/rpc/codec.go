@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -104,19 +105,19 @@ const (
 	microsPerSecond = 1_000_000
 )
 
-func decodeWindow(m *workerpb.Query) (aggregate.Window, error) {
+func decodeWindow(m *workerpb.Query) (calendar.Window, error) {
 	if m.GetWindowWidth() != unequalWidth {
-		return aggregate.WindowOf(m.GetWindowWidth())
+		return calendar.WindowOf(m.GetWindowWidth())
 	}
 	c := m.GetCalendar()
 	if len(c.GetShifts()) != len(c.GetOffsets()) {
-		return aggregate.Window{}, fmt.Errorf("decode calendar: %w", errMessage)
+		return calendar.Window{}, fmt.Errorf("decode calendar: %w", errMessage)
 	}
-	shifts := make([]aggregate.Shift, len(c.GetShifts()))
+	shifts := make([]calendar.Shift, len(c.GetShifts()))
 	for i := range shifts {
-		shifts[i] = aggregate.Shift{At: c.GetShifts()[i], Offset: c.GetOffsets()[i] * microsPerSecond}
+		shifts[i] = calendar.Shift{At: c.GetShifts()[i], Offset: c.GetOffsets()[i] * microsPerSecond}
 	}
-	return aggregate.CalendarWindow(c.GetSpan(), c.GetMonths(), shifts)
+	return calendar.LocalWindow(c.GetSpan(), c.GetMonths(), shifts)
 }
 
 // decodeQuery revalidates every field. The window's original string is not sent, because only the gateway needs it.
@@ -130,7 +131,7 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 		return aggregate.Query{}, err
 	}
 	from, to := metric.Timestamp(m.GetFrom()), metric.Timestamp(m.GetTo())
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return aggregate.Query{}, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -51,7 +52,7 @@ func BenchmarkTable(b *testing.B) {
 
 func manyGroups(b *testing.B, detail aggregate.Detail) (aggregate.Query, aggregate.Table) {
 	b.Helper()
-	hour, err := aggregate.ParseWindow("1h")
+	hour, err := calendar.ParseWindow("1h")
 	if err != nil {
 		b.Fatal(err)
 	}

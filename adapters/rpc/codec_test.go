@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -32,10 +33,10 @@ func testName(t rapid.TB) metric.Metric {
 
 // drawQuery draws a query with random details and narrowing.
 func drawQuery(t *rapid.T) aggregate.Query {
-	window, err := aggregate.WindowOf(rapid.SampledFrom([]int64{0, 100}).Draw(t, "window"))
+	window, err := calendar.WindowOf(rapid.SampledFrom([]int64{0, 100}).Draw(t, "window"))
 	if rapid.Bool().Draw(t, "calendar") {
-		window, err = aggregate.CalendarWindow(0, 2,
-			[]aggregate.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
+		window, err = calendar.LocalWindow(0, 2,
+			[]calendar.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
 	}
 	if err != nil {
 		t.Fatal(err)

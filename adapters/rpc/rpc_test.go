@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -273,7 +274,7 @@ func testQuery(tb testing.TB, groupBy ...string) aggregate.Query {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	window, err := aggregate.ParseWindow("1h")
+	window, err := calendar.ParseWindow("1h")
 	if err != nil {
 		tb.Fatal(err)
 	}

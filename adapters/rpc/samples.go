@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
@@ -93,7 +94,7 @@ func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 			return rawdata.Query{}, err
 		}
 		from, to := metric.Timestamp(m.GetFrom()), metric.Timestamp(m.GetTo())
-		if selectors[i].Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+		if selectors[i].Range, err = calendar.NewTimeRange(&from, &to); err != nil {
 			return rawdata.Query{}, err
 		}
 	}

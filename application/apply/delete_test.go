@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -26,7 +27,7 @@ func deletion(t *testing.T, name string) outbound.Deletion {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outbound.Deletion{Metric: n, Range: aggregate.AllTime()}
+	return outbound.Deletion{Metric: n, Range: calendar.AllTime()}
 }
 
 func remove(h command.Header, d outbound.Deletion) []byte {

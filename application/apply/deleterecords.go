@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -37,7 +37,7 @@ func (m *machine) deleteSpan(ctx context.Context, d outbound.Deletion, s metric.
 	if s.IsEmpty() {
 		return false, nil
 	}
-	if d.Range, err = aggregate.TimeRangeOf(s); err != nil {
+	if d.Range, err = calendar.TimeRangeOf(s); err != nil {
 		return false, err
 	}
 	return m.writer.Delete(ctx, m.id, d)
@@ -60,7 +60,7 @@ func (m *machine) plan(ctx context.Context, e *edge) error {
 	e.deleted = map[metric.Interval][]string{}
 	var deferred []rawdata.Slot
 	for _, name := range e.deletion.Metrics() {
-		times, errRange := aggregate.TimeRangeOf(e.Interval)
+		times, errRange := calendar.TimeRangeOf(e.Interval)
 		q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Matchers: e.deletion.Matchers, Range: times})
 		if err = cmp.Or(errRange, err); err != nil {
 			return err

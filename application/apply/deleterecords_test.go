@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -50,7 +50,7 @@ func (s *scraped) valuesWithout(d *outbound.Deletion) map[string][]storedValue {
 func (s *scraped) checkDeletion(d outbound.Deletion, from, to metric.Timestamp) {
 	s.t.Helper()
 	d.Metric, _ = metric.New("m")
-	d.Range, _ = aggregate.NewTimeRange(&from, &to)
+	d.Range, _ = calendar.NewTimeRange(&from, &to)
 	want := s.valuesWithout(&d)
 	var f command.Frame
 	f.EncodeDeleteSeries(d)

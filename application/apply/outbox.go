@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -201,8 +201,8 @@ func (m *machine) dropStoredLate(ctx context.Context, w *outgoingWrite, slot tar
 	return err
 }
 
-func timeOfSample(s outbound.SeriesSample) (aggregate.TimeRange, error) {
-	return aggregate.NewTimeRange(&s.At, &s.At)
+func timeOfSample(s outbound.SeriesSample) (calendar.TimeRange, error) {
+	return calendar.NewTimeRange(&s.At, &s.At)
 }
 
 // queue gives the samples their positions, and appends them to the outbox.

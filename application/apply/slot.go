@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -57,8 +57,8 @@ func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint
 			hidden = append(hidden, s)
 		}
 	}
-	rangeOf := func(outbound.SeriesSample) (aggregate.TimeRange, error) {
-		return aggregate.NewTimeRange(&slot.From, new(slot.Until-1))
+	rangeOf := func(outbound.SeriesSample) (calendar.TimeRange, error) {
+		return calendar.NewTimeRange(&slot.From, new(slot.Until-1))
 	}
 	for some := range slices.Chunk(hidden, rawdata.SelectorsMax) {
 		// Whether there are too many samples to look at is the same on all replicas. Then those of the scrape are
@@ -73,7 +73,7 @@ func (m *machine) taken(ctx context.Context, columns outbound.Columns) (map[uint
 
 // eachValue calls use for the stored samples of some series, each in its own range and in order, except stale markers.
 func (m *machine) eachValue(ctx context.Context, series []outbound.SeriesSample,
-	rangeOf func(outbound.SeriesSample) (aggregate.TimeRange, error), use func(outbound.SeriesSample),
+	rangeOf func(outbound.SeriesSample) (calendar.TimeRange, error), use func(outbound.SeriesSample),
 ) error {
 	selectors := make([]rawdata.Selector, len(series))
 	for i, s := range series {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -79,13 +79,13 @@ func (w *world) record(key string, at metric.Timestamp) bool {
 // published is a store that has recorded every deletion.
 type published struct{}
 
-func (published) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+func (published) AwaitPublished(context.Context, calendar.TimeRange) bool { return true }
 
 // remove deletes a metric in the days from first until before end, without waiting for the store.
 func (w *world) remove(name string, first, end archive.Day, tags ...metric.Tag) (inbound.DeleteReply, error) {
 	return w.removeAwaiting(published{}, outbound.Deletion{
 		Metric: must(metric.New(name)), Matchers: must(metric.NewMatchers(tags)),
-		Range: must(aggregate.NewTimeRange(new(first.Start()), new(end.Start()-1))),
+		Range: must(calendar.NewTimeRange(new(first.Start()), new(end.Start()-1))),
 	})
 }
 

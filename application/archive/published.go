@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
 // publishWaitMax is how long the response to a deletion waits for the store.
@@ -17,7 +17,7 @@ var publishBackoff = backoff.Exponential{First: 20 * time.Millisecond, Max: 400 
 
 // AwaitPublished reports whether the deletions so far have reached the store, as far as it has days of span. Until then,
 // they are lost with the cluster. It waits for a short time.
-func (a *Admin) AwaitPublished(ctx context.Context, span aggregate.TimeRange) bool {
+func (a *Admin) AwaitPublished(ctx context.Context, span calendar.TimeRange) bool {
 	s := a.state().WithFormer()
 	if len(s.Between(archive.DayOf(span.From()), archive.DayOf(span.To())+1)) == 0 {
 		return true

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -17,7 +17,7 @@ func TestDeletionWaitsForTheIndex(t *testing.T) {
 		f := func(when string, d archive.Day, want bool) {
 			t.Helper()
 			from, to := d.Start(), (d+1).Start()-1
-			deleting.Range = must(aggregate.NewTimeRange(&from, &to))
+			deleting.Range = must(calendar.NewTimeRange(&from, &to))
 			reply := must(w.removeAwaiting(w.admin, deleting))
 			if reply.ArchivePending != want {
 				t.Errorf("%s: ArchivePending=%v, want %v", when, reply.ArchivePending, want)

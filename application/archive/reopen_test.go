@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -187,7 +187,7 @@ func TestTooManyDeletionsInReopenedDays(t *testing.T) {
 	must(0, w.cluster.SetFormatLevel(cluster.MergeWrites.Level()))
 	must(0, w.reopen(today-7))
 	w.settle()
-	filler := archive.Deletion{Range: aggregate.AllTime()}
+	filler := archive.Deletion{Range: calendar.AllTime()}
 	for i := range archive.DeletionsBytesMax / 100 {
 		filler.Metrics = append(filler.Metrics, must(metric.New(fmt.Sprintf("m%099d", i))))
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
@@ -18,7 +18,7 @@ import (
 // sourceReader reads some days from the shards: small metrics together, and each of the others with a cursor.
 type sourceReader struct {
 	shards shardReader
-	times  aggregate.TimeRange
+	times  calendar.TimeRange
 	order  rawdata.Order
 
 	names     []metric.Metric // listed and not read yet
@@ -32,7 +32,7 @@ type sourceReader struct {
 
 func (s ShardSource) newReader(first, end archive.Day, order rawdata.Order) *sourceReader {
 	s.Page = cmp.Or(s.Page, cursor.Full)
-	times, _ := aggregate.NewTimeRange(new(first.Start()), new(end.Start()-1)) // at least one day
+	times, _ := calendar.NewTimeRange(new(first.Start()), new(end.Start()-1)) // at least one day
 	return &sourceReader{shards: shardReader(s), times: times, order: order, moreNames: true, together: 1}
 }
 

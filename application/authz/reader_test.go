@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -157,7 +158,7 @@ func TestQueriesAreNarrowed(t *testing.T) {
 			_, errs[0] = q.Latest(ctx, inbound.LatestRequest{Metric: m})
 			_, errs[1] = q.Aggregate(ctx, aggregateOf(m))
 			_, _, errs[2] = q.SamplesPage(ctx, inbound.PageRequest{
-				Selector: rawdata.Selector{Metric: m, Range: aggregate.AllTime()}, Limit: 1,
+				Selector: rawdata.Selector{Metric: m, Range: calendar.AllTime()}, Limit: 1,
 			})
 			_, _, errs[3] = q.Samples(ctx, inbound.SamplesRequest{Query: must(rawdata.NewQuery(selector))})
 			_, errs[4] = q.Pushdown(ctx, inbound.PushdownRequest{Query: must(rangefunc.NewQuery(0, 1, sum))})

@@ -18,7 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -149,7 +149,7 @@ func openings() []command.Opening {
 func deletion() outbound.Deletion {
 	name, _ := metric.New("cpu")
 	from, to := metric.Timestamp(-1), metric.Timestamp(1_700_000_000_000_000)
-	span, _ := aggregate.NewTimeRange(&from, &to)
+	span, _ := calendar.NewTimeRange(&from, &to)
 	return outbound.Deletion{Metric: name, Range: span}
 }
 

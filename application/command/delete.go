@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -72,7 +72,7 @@ func DecodeDelete(h Header, body []byte) (outbound.Deletion, error) {
 		d.Matchers = r.matchers()
 	}
 	var err error
-	d.Range, err = aggregate.NewTimeRange(&from, &to)
+	d.Range, err = calendar.NewTimeRange(&from, &to)
 	if err != nil || r.failed() || len(r.Rest) != 0 || !validTimestamp(int64(from), 1) ||
 		!validTimestamp(int64(to), 1) {
 		return outbound.Deletion{}, ErrMalformed

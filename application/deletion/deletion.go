@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -44,7 +44,7 @@ type Cluster interface {
 // Archive writes the archive's state to its store.
 type Archive interface {
 	// AwaitPublished reports whether the store has recorded the deletions so far, or has no day of span.
-	AwaitPublished(ctx context.Context, span aggregate.TimeRange) bool
+	AwaitPublished(ctx context.Context, span calendar.TimeRange) bool
 }
 
 // Service implements inbound.Deletions.
@@ -153,7 +153,7 @@ func (s *Service) deleteInShards(ctx context.Context, p part, active *archive.St
 		if from > to {
 			return removal{incomplete: ingest.NoSeriesError(p.Metric)}, nil
 		}
-		if p.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+		if p.Range, err = calendar.NewTimeRange(&from, &to); err != nil {
 			return removal{}, err
 		}
 	}

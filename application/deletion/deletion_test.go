@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -52,7 +53,7 @@ func (r *rig) ChangeArchive(_ context.Context, c archive.Change) error {
 	return r.state.ChangeArchive(c)
 }
 
-func (r *rig) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+func (r *rig) AwaitPublished(context.Context, calendar.TimeRange) bool { return true }
 
 func newRig(t *testing.T, level cluster.FormatLevel, stored ...string) *rig {
 	t.Helper()
@@ -123,7 +124,7 @@ func ofHost(names ...string) (d inbound.SeriesDeletion) {
 	for _, name := range names {
 		d.Selectors = append(d.Selectors, metric.Selector{Metric: nameOf(name), Matchers: matchers})
 	}
-	d.Range, _ = aggregate.NewTimeRange(new(metric.Timestamp(10)), new(metric.Timestamp(20)))
+	d.Range, _ = calendar.NewTimeRange(new(metric.Timestamp(10)), new(metric.Timestamp(20)))
 	return d
 }
 

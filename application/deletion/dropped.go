@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -30,7 +30,7 @@ func (s *Service) countDropped(ctx context.Context, p part, active *archive.Stat
 	if !counts { // only whether the metric exists
 		to = from
 	}
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return droppedCount{mayHaveMetric: true}
 	}

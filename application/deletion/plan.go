@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -97,7 +97,7 @@ func (s *Service) check(d inbound.SeriesDeletion) error {
 
 // partsOf returns the parts that delete what a selector selects.
 func (s *Service) partsOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange, of kind,
+	ctx context.Context, selector metric.Selector, span calendar.TimeRange, of kind,
 ) (_ []part, err error) {
 	names := []metric.Metric{selector.Metric}
 	if selector.Metric.IsZero() {
@@ -109,7 +109,7 @@ func (s *Service) partsOf(
 }
 
 // partsFor returns the parts for the matching series of some metrics.
-func partsFor(names []metric.Metric, matchers metric.Matchers, span aggregate.TimeRange, of kind) (parts []part) {
+func partsFor(names []metric.Metric, matchers metric.Matchers, span calendar.TimeRange, of kind) (parts []part) {
 	for some := range slices.Chunk(names, outbound.DeletionMetricsMax) {
 		d := outbound.Deletion{Metric: some[0], Others: some[1:], Matchers: matchers, Range: span}
 		parts = append(parts, part{Deletion: d, kind: of})
@@ -119,7 +119,7 @@ func partsFor(names []metric.Metric, matchers metric.Matchers, span aggregate.Ti
 
 // unseenOf returns the parts for days that no listing covers, such as those of a detached archive. There a selector
 // may match exemplars, and one without a name any of the cluster's metrics.
-func (s *Service) unseenOf(ctx context.Context, selector metric.Selector, span aggregate.TimeRange) ([]part, error) {
+func (s *Service) unseenOf(ctx context.Context, selector metric.Selector, span calendar.TimeRange) ([]part, error) {
 	if !s.archive().HasUnseen(span) {
 		return nil, nil
 	}
@@ -132,7 +132,7 @@ func (s *Service) unseenOf(ctx context.Context, selector metric.Selector, span a
 		return parts, nil
 	}
 	var archived optional.Archive
-	names, err := s.metricsOf(archived.Allow(ctx), metric.Selector{Names: selector.Names}, aggregate.AllTime())
+	names, err := s.metricsOf(archived.Allow(ctx), metric.Selector{Names: selector.Names}, calendar.AllTime())
 	if err != nil && !errors.Is(err, ErrTooManyMetrics) { // A store that is gone must not block deletions.
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (s *Service) unseenOf(ctx context.Context, selector metric.Selector, span a
 }
 
 // exemplarsOf returns the part that deletes the exemplars of the selected series, if there may be any.
-func (s *Service) exemplarsOf(ctx context.Context, selector metric.Selector, span aggregate.TimeRange) ([]part, error) {
+func (s *Service) exemplarsOf(ctx context.Context, selector metric.Selector, span calendar.TimeRange) ([]part, error) {
 	if !s.config.Features.Enabled(cluster.DeleteByLabel) {
 		return nil, nil
 	}
@@ -159,7 +159,7 @@ func (s *Service) exemplarsOf(ctx context.Context, selector metric.Selector, spa
 // resolve is metricsOf for a selector that may lack a name. Tombstones need names, which only the store has for
 // archived days.
 func (s *Service) resolve(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
+	ctx context.Context, selector metric.Selector, span calendar.TimeRange,
 ) ([]metric.Metric, error) {
 	var archived optional.Archive
 	names, err := s.metricsOf(archived.Allow(ctx), selector, span)
@@ -176,7 +176,7 @@ func (s *Service) resolve(
 
 // metricsOf returns the metrics that have a selected series that reaches into span, ascending.
 func (s *Service) metricsOf(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange,
+	ctx context.Context, selector metric.Selector, span calendar.TimeRange,
 ) ([]metric.Metric, error) {
 	listed, err := s.list(ctx, metric.ListMetrics, selector, span)
 	if err != nil {
@@ -196,7 +196,7 @@ func (s *Service) metricsOf(
 
 // list lists items of the selected series that reach into span.
 func (s *Service) list(
-	ctx context.Context, kind metric.ListingKind, selector metric.Selector, span aggregate.TimeRange,
+	ctx context.Context, kind metric.ListingKind, selector metric.Selector, span calendar.TimeRange,
 ) (inbound.Listed, error) {
 	spec := metric.ListingSpec{
 		Kind: kind, Metric: selector.Metric, Names: selector.Names, Matchers: selector.Matchers,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -60,7 +61,7 @@ func (s *Service) addMarked(ctx context.Context, d inbound.SeriesDeletion, previ
 
 // preview fills p for one selector. After an error p has the metrics that were counted before.
 func (s *Service) preview(
-	ctx context.Context, selector metric.Selector, span aggregate.TimeRange, p *inbound.DeletionPreview,
+	ctx context.Context, selector metric.Selector, span calendar.TimeRange, p *inbound.DeletionPreview,
 ) error {
 	names, err := s.resolve(ctx, selector, span)
 	if err != nil {
@@ -87,7 +88,7 @@ func (s *Service) preview(
 }
 
 // countSamples counts the finite samples in span of a selector with a metric.
-func (s *Service) countSamples(ctx context.Context, of metric.Selector, span aggregate.TimeRange) (uint64, error) {
+func (s *Service) countSamples(ctx context.Context, of metric.Selector, span calendar.TimeRange) (uint64, error) {
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: of.Metric, Matchers: of.Matchers, Range: span})
 	if err != nil {
 		return 0, err

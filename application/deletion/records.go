@@ -3,7 +3,7 @@ package deletion
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -32,7 +32,7 @@ func (s *Service) alignToRecords(ctx context.Context, p part) (_ part, selectsRe
 	if err != nil || lastKept >= to { // The latter has only values of earlier payloads.
 		return p, false, err
 	}
-	p.Range, err = aggregate.NewTimeRange(new(lastKept+1), &to)
+	p.Range, err = calendar.NewTimeRange(new(lastKept+1), &to)
 	return p, true, err
 }
 
@@ -43,7 +43,7 @@ func (s *Service) endOfPayload(ctx context.Context, p part, at metric.Timestamp)
 	if at == limit {
 		return at, nil
 	}
-	rest, err := aggregate.NewTimeRange(new(at+1), &limit)
+	rest, err := calendar.NewTimeRange(new(at+1), &limit)
 	if err != nil {
 		return at, err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -51,11 +51,11 @@ func TestDeletionsKeepPayloadsWhole(t *testing.T) {
 		r.read = read
 		r.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()) // of exemplars
 		if len(want) > 0 {
-			span, _ := aggregate.NewTimeRange(&want[0], &want[1])
+			span, _ := calendar.NewTimeRange(&want[0], &want[1])
 			r.shards.EXPECT().Delete(gomock.Any(),
 				outbound.Deletion{Metric: name, Others: []metric.Metric{}, Range: span, WholeRecords: level == 6})
 		}
-		span, _ := aggregate.NewTimeRange(&from, &to)
+		span, _ := calendar.NewTimeRange(&from, &to)
 		_, err := r.Delete(
 			t.Context(),
 			inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: span},

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -66,7 +66,7 @@ func TestCrowdedTimestampFollowsEveryChange(t *testing.T) {
 			name, _ := metric.New("m")
 			if _, err := r.writer.Delete(
 				t.Context(),
-				outbound.Deletion{Metric: name, Range: aggregate.AllTime()},
+				outbound.Deletion{Metric: name, Range: calendar.AllTime()},
 			); err != nil {
 				t.Fatal(err)
 			}

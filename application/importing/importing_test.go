@@ -18,8 +18,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/importing"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -243,12 +243,12 @@ func TestEventsCountOnce(t *testing.T) {
 
 	events := r.deletions(leaderless{states.New(t, "a")})
 	name, _ := metric.New("m")
-	d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: aggregate.AllTime()}
+	d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}, Range: calendar.AllTime()}
 	d.Event, _ = metric.NewEventID([]byte("x"))
 	if _, err := events.Delete(t.Context(), d); fault.KindOf(err) != fault.Invalid {
 		t.Errorf("a deletion by ID alone: %v, want a rejection", err)
 	}
-	d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
+	d.Range, _ = calendar.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
 	preview, _ := events.Preview(t.Context(), d)
 	reply, err := events.Delete(t.Context(), d)
 	if err != nil || reply.Samples != 3 || preview[0].Metrics[0].Samples != 3 {
@@ -268,7 +268,7 @@ func (leaderless) ChangeArchive(context.Context, archive.Change) error {
 	return outbound.ErrNotProposed
 }
 
-func (leaderless) AwaitPublished(context.Context, aggregate.TimeRange) bool { return true }
+func (leaderless) AwaitPublished(context.Context, calendar.TimeRange) bool { return true }
 
 func (r *shardRig) deletions(l leaderless) *deletion.Service {
 	return deletion.New(deletion.Config{
@@ -289,7 +289,7 @@ func TestEventStaysUnlessItsTombstoneIsPossible(t *testing.T) {
 		name, _ := metric.New("m")
 		d := inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: name}}}
 		d.Event, _ = metric.NewEventID([]byte("x"))
-		d.Range, _ = aggregate.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
+		d.Range, _ = calendar.NewTimeRange(new(archive.Day(1).Start()), new(archive.Day(1).Start()))
 		events := r.deletions(l)
 		if _, err := events.Delete(t.Context(), d); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -47,11 +47,11 @@ func TestDeleteReachesEveryShardOfTheMetricOnce(t *testing.T) {
 	})
 	if _, err := n.recorder.Delete(
 		t.Context(),
-		outbound.Deletion{Metric: name, Range: aggregate.AllTime()},
+		outbound.Deletion{Metric: name, Range: calendar.AllTime()},
 	); err != nil {
 		t.Fatal(err)
 	}
-	want := outbound.Deletion{Metric: name, Range: aggregate.AllTime()}
+	want := outbound.Deletion{Metric: name, Range: calendar.AllTime()}
 	for _, id := range n.shards.All() {
 		switch got := n.mu.deletes[id]; {
 		case slices.Contains(ids, id) && (len(got) != 1 || !reflect.DeepEqual(got[0], want)):
@@ -78,7 +78,7 @@ func TestDeleteCountsSamples(t *testing.T) {
 		failed[id] = true
 		return outbound.ErrNotProposed
 	})
-	reply, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	reply, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 	if want := (outbound.Deleted{Samples: 6, Counted: true}); err != nil || reply != want {
 		t.Errorf("Delete=%+v, %v, want %+v", reply, err, want)
 	}
@@ -91,7 +91,7 @@ func TestDeleteCountsSamples(t *testing.T) {
 		}
 		return err
 	})
-	reply, err = n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	reply, err = n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 	if err != nil || reply.Counted || !lost {
 		t.Errorf("Delete=%+v, %v, want no count after a response was lost", reply, err)
 	}
@@ -99,7 +99,7 @@ func TestDeleteCountsSamples(t *testing.T) {
 
 func TestDeleteOfWhatIsNotThere(t *testing.T) {
 	n := newNode(t, 8)
-	_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: metricName(t, "m"), Range: aggregate.AllTime()})
+	_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: metricName(t, "m"), Range: calendar.AllTime()})
 	wantFault(t, err, fault.NotFound, "metric_not_found")
 	_, err = n.recorder.Delete(t.Context(), outbound.Deletion{})
 	wantFault(t, err, fault.Invalid, "invalid_argument")
@@ -117,7 +117,7 @@ func TestDeleteNamesUnreachableShards(t *testing.T) {
 			}
 			return nil
 		})
-		_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+		_, err := n.recorder.Delete(t.Context(), outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 		wantFault(t, err, fault.Unavailable, "no_leader", fault.Detail{Name: "shards", Value: []uint32{uint32(gone)}})
 	})
 }
@@ -155,7 +155,7 @@ func TestDeleteByLabel(t *testing.T) {
 	}
 	req := outbound.Deletion{
 		Metric: metricName(t, "a"), Others: []metric.Metric{metricName(t, "b"), metricName(t, "c")}, Matchers: matchers,
-		Range: aggregate.AllTime(),
+		Range: calendar.AllTime(),
 	}
 	options := n.options()
 	options.Features = cluster.DeleteByLabel.Level() - 1

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -73,7 +73,7 @@ func (p *proposalCounter) Propose(context.Context, shard.ID, []byte) ([]byte, er
 
 func TestGuardChecksTheDeletionsOfOtherNodes(t *testing.T) {
 	var frame command.Frame
-	frame.EncodeDelete(outbound.Deletion{Metric: metricName(t, "m"), Range: aggregate.AllTime()})
+	frame.EncodeDelete(outbound.Deletion{Metric: metricName(t, "m"), Range: calendar.AllTime()})
 	commands := []outbound.ShardCommand{{Command: frame.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1})}}
 	impatient, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
@@ -102,7 +102,7 @@ func TestDeletionRejectedByItsLeaderIsNotRetried(t *testing.T) {
 	n.onPropose(func(context.Context, shard.ID, []byte, bool) error { return errBadBlock })
 	ctx, cancel := context.WithTimeout(t.Context(), ingest.TimeoutDefault)
 	defer cancel()
-	_, err := n.recorder.Delete(ctx, outbound.Deletion{Metric: metricName(t, "m"), Range: aggregate.AllTime()})
+	_, err := n.recorder.Delete(ctx, outbound.Deletion{Metric: metricName(t, "m"), Range: calendar.AllTime()})
 	if fault.KindOf(err) != fault.Corrupt || ctx.Err() != nil {
 		t.Fatalf("Delete=%v, context: %v, want Corrupt before the deadline", err, ctx.Err())
 	}

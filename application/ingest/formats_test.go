@@ -27,7 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -344,7 +344,7 @@ func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 				// It may have no series.
 				_, _ = p.writer.Delete(
 					context.Background(),
-					outbound.Deletion{Metric: name, Range: aggregate.AllTime()},
+					outbound.Deletion{Metric: name, Range: calendar.AllTime()},
 				)
 				for _, id := range p.shards.All() {
 					p.must(p.writer.RemoveEmptySeries(context.Background(), id))

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -28,7 +28,7 @@ func (s *Service) SamplesPage(
 	if req.AsStored {
 		order, req.Skip = rawdata.ByMillisecond, 0
 		from, to = from.MillisecondStart(), to.MillisecondEnd()
-		req.Selector.Range, _ = aggregate.NewTimeRange(&from, &to) // wider than a valid one
+		req.Selector.Range, _ = calendar.NewTimeRange(&from, &to) // wider than a valid one
 	}
 	memory, release, err := s.Reserve(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/query"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -126,9 +126,9 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 		s := newPagedStore(t, poolBytes)
 		from := metric.Timestamp(rapid.Int64Range(-20, 5).Draw(rt, "from"))
 		to := from + metric.Timestamp(unit.Draw(rt, "span")*rapid.Int64Range(0, 40).Draw(rt, "units"))
-		span, err := aggregate.NewTimeRange(&from, &to)
+		span, err := calendar.NewTimeRange(&from, &to)
 		if rapid.Bool().Draw(rt, "everything") {
-			span = aggregate.AllTime()
+			span = calendar.AllTime()
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -163,7 +163,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 			got, more = append(got, inOrder(found)...), page.More
 			if more {
 				end := span.To()
-				if req.Selector.Range, err = aggregate.NewTimeRange(&page.Next, &end); err != nil {
+				if req.Selector.Range, err = calendar.NewTimeRange(&page.Next, &end); err != nil {
 					rt.Fatal(err)
 				}
 				req.Skip = page.Skip
@@ -188,7 +188,7 @@ func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 		s.append(t, key, times, make([]float64, samples))
 	}
 	req := inbound.PageRequest{
-		Selector: rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}, Limit: limit, Requirement: linearizable,
+		Selector: rawdata.Selector{Metric: cpu(t), Range: calendar.AllTime()}, Limit: limit, Requirement: linearizable,
 	}
 	for range 5 {
 		s.read = 0
@@ -197,7 +197,7 @@ func TestPageReadsLittleMoreThanItHas(t *testing.T) {
 			t.Fatalf("a page of %d samples, want %d, took %d", len(found), limit, s.read)
 		}
 		end := metric.TimestampMax
-		span, err := aggregate.NewTimeRange(&page.Next, &end)
+		span, err := calendar.NewTimeRange(&page.Next, &end)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -218,7 +218,7 @@ func TestPagesOfCrowdedTimes(t *testing.T) {
 	for _, req := range []inbound.PageRequest{
 		{Limit: 77}, {Limit: 1e6}, {Limit: 77, AsStored: true}, {Limit: 1e6, Skip: 1001},
 	} {
-		req.Selector = rawdata.Selector{Metric: cpu(t), Range: aggregate.AllTime()}
+		req.Selector = rawdata.Selector{Metric: cpu(t), Range: calendar.AllTime()}
 		req.Selector.Range, _ = req.Selector.Range.Since(0)
 		got := slices.Clone(want[:req.Skip])
 		for more := true; more; {

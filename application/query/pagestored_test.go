@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -20,7 +20,7 @@ func TestStoredPagesHaveEachValueOnce(t *testing.T) {
 		s.append(t, "m", want, slices.Repeat([]float64{metric.NaN}, len(want)))
 		req := inbound.PageRequest{Limit: rapid.IntRange(16, 60).Draw(r, "limit"), AsStored: true}
 		req.Selector.Metric, _ = metric.New("m")
-		req.Selector.Range = aggregate.AllTime()
+		req.Selector.Range = calendar.AllTime()
 		var got []int64
 		for range 2*len(want) + 1 {
 			found, page := s.page(t, req)
@@ -34,7 +34,7 @@ func TestStoredPagesHaveEachValueOnce(t *testing.T) {
 				break
 			}
 			req.Skip = page.Skip
-			req.Selector.Range, _ = aggregate.NewTimeRange(&page.Next, nil)
+			req.Selector.Range, _ = calendar.NewTimeRange(&page.Next, nil)
 		}
 		if !slices.Equal(got, want) {
 			r.Fatalf("the pages have %v", got)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -599,7 +600,7 @@ func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
 		if !old {
 			continue
 		}
-		months, err := aggregate.ParseWindowIn("1mo", aggregate.Zone{})
+		months, err := calendar.ParseWindowIn("1mo", calendar.Zone{})
 		if err != nil {
 			t.Fatal(err)
 		}

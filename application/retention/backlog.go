@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query/tally"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -171,7 +172,7 @@ func addCounts(b *inbound.RetentionBacklog, policy metric.RetentionPolicy, count
 // countFinite restricts c to the samples before a time, and counts the finite ones.
 func (a *Admin) countFinite(ctx context.Context, c *tally.Count, before metric.Timestamp) (err error) {
 	before--
-	if c.Selector.Range, err = aggregate.NewTimeRange(nil, &before); err != nil {
+	if c.Selector.Range, err = calendar.NewTimeRange(nil, &before); err != nil {
 		return err
 	}
 	q, err := c.Selector.Query()

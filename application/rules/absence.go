@@ -5,8 +5,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -63,7 +63,7 @@ func (h *holder) areSilent(ctx context.Context, inputs []rule.Input, elapsed tim
 			return false, nil
 		}
 		to := metric.Timestamp(h.at.Add(-in.Offset).UnixMicro())
-		times, err := aggregate.NewTimeRange(new(to-metric.Timestamp(elapsed.Microseconds())+1), &to)
+		times, err := calendar.NewTimeRange(new(to-metric.Timestamp(elapsed.Microseconds())+1), &to)
 		if err != nil {
 			return false, err
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -20,7 +20,7 @@ func (v *evaluation) findImported(ctx context.Context, first int) error {
 	}
 	at := v.after.last.Add(-g.QueryOffset)
 	from, to := metric.Timestamp(at.Add(-since).UnixMicro()), metric.Timestamp(at.UnixMicro()-1)
-	times, err := aggregate.NewTimeRange(&from, &to)
+	times, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}

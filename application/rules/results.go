@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -63,7 +63,7 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 	var of []int
 	at := metric.Timestamp(v.after.last.Add(-v.plan.group.QueryOffset).UnixMicro())
 	until := at + 999 // a histogram takes several samples
-	times, err := aggregate.NewTimeRange(&at, &until)
+	times, err := calendar.NewTimeRange(&at, &until)
 	if err != nil {
 		return err
 	}

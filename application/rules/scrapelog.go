@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -91,7 +91,7 @@ func (e *Evaluator) scrapeGaps(
 	var selectors []rawdata.Selector
 	for i := 1; i < len(bounds) && bounds[i].Sub(bounds[i-1]) >= time.Millisecond; i++ {
 		from, to := metric.Timestamp(bounds[i-1].UnixMicro()+1), metric.Timestamp(bounds[i].UnixMicro())
-		times, err := aggregate.NewTimeRange(&from, &to)
+		times, err := calendar.NewTimeRange(&from, &to)
 		if err != nil {
 			return nil, err
 		}

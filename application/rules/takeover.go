@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -44,7 +44,7 @@ func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 		return err
 	}
 	from, to := metric.Timestamp(now.Add(aheadMax).UnixMicro()), metric.TimestampMax
-	times, err := aggregate.NewTimeRange(&from, &to)
+	times, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (e *Evaluator) read(
 	if err != nil {
 		return err
 	}
-	times, err := aggregate.NewTimeRange(&from, &to)
+	times, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}

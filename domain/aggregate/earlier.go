@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -105,7 +106,7 @@ func (e *earlier) next() (q Query, more bool, err error) {
 			request := e.request
 			request.Query = request.Query.OfGroups(e.groups[start])
 			end := min(request.Query.window.End(start), request.Query.span.From()) - 1
-			request.Query.span = TimeRange{times: metric.Between(max(start, metric.TimestampMin), end), given: true}
+			request.Query.span = calendar.Between(max(start, metric.TimestampMin), end)
 			e.search = NewSearch(request)
 		}
 		if q, more, err = e.search.Next(); more || err != nil {

@@ -172,7 +172,7 @@ func (f *finisher) spanTo(last metric.Timestamp) error {
 	if err := CheckWindows(w, f.first, last); err != nil {
 		return err
 	}
-	windows := w.count(f.first, last, WindowsMax)
+	windows := w.Count(f.first, last, WindowsMax)
 	if windows*len(f.resultGroups) > CellsMax {
 		return ErrTooManyCells.WithDetail("limit", CellsMax)
 	}

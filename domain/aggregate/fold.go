@@ -154,7 +154,7 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 	for len(times) > 0 {
 		start, end := f.start, f.end
 		if at := metric.Timestamp(times[0]); f.cell == nil || at < start || at >= end {
-			start, end = b.query.window.bounds(at)
+			start, end = b.query.window.Bounds(at)
 		}
 		n := run(times[:min(len(times), runMax)], int64(start), int64(end))
 		if passed := f.filter(values[:n]); len(passed) > 0 {
@@ -250,7 +250,7 @@ func (f *Fold) move(at metric.Timestamp) error {
 		return err
 	}
 	b := f.group.b
-	f.start, f.end = b.query.window.bounds(at)
+	f.start, f.end = b.query.window.Bounds(at)
 	start := f.start
 	if b.query.window.IsZero() {
 		start = 0

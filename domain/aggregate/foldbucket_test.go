@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -22,9 +23,10 @@ func TestBucketsEqualSamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	window, _ := calendar.WindowOf(10)
 	enough := 0
 	rapid.Check(t, func(t *rapid.T) {
-		spec := QuerySpec{Metric: name, Window: Window{width: 10}}
+		spec := QuerySpec{Metric: name, Window: window}
 		value := rapid.Map(rapid.IntRange(-3, 12), func(n int) float64 { return float64(n) })
 		if op := Comparison(rapid.IntRange(0, int(NotEqual)).Draw(t, "op")); op != 0 {
 			spec.Where, _ = NewWhere(op, value.Draw(t, "than"))

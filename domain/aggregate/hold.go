@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -82,8 +83,8 @@ func (q Query) Later() (Query, bool) {
 	if !q.HasHolds() || q.OnlyNewest() || q.span.To() == metric.TimestampMax {
 		return Query{}, false
 	}
-	q.span = TimeRange{times: metric.Between(q.span.To()+1, metric.TimestampMax), given: true}
-	q.window, q.where, q.detail = Window{}, Where{}, 0
+	q.span = calendar.Between(q.span.To()+1, metric.TimestampMax)
+	q.window, q.where, q.detail = calendar.Window{}, Where{}, 0
 	return q, true
 }
 
@@ -197,7 +198,7 @@ func (f *Fold) addHeld(times []int64, values []float64) error {
 func (f *Fold) addHeldInWindow(times []int64, values []float64) (n int) {
 	b, first := f.group.b, metric.Timestamp(times[0])
 	if first < f.start || first >= f.end {
-		f.start, f.end = b.query.window.bounds(first)
+		f.start, f.end = b.query.window.Bounds(first)
 	}
 	end, limit := int64(f.end), cmp.Or(b.query.hold.Limit, HoldForever)
 	var area Compensated

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -71,7 +72,7 @@ func numbers(t *testing.T, req aggregate.Request, all ...trace) string {
 func between(t *testing.T, from, until, width int64, aggregations string) aggregate.Request {
 	t.Helper()
 	spec := aggregate.QuerySpec{Range: mustRange(t, metric.Timestamp(from*hour), metric.Timestamp(until*hour-1))}
-	spec.Window, _ = aggregate.WindowOf(width * hour)
+	spec.Window, _ = calendar.WindowOf(width * hour)
 	parsed, err := aggregate.ParseAggregations(aggregations)
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +102,7 @@ func TestHowLongValuesHold(t *testing.T) {
 	f("never beyond now", today, dead, "100,21600!")
 
 	open := days
-	open.Query = open.Query.Within(aggregate.AllTime())
+	open.Query = open.Query.Within(calendar.AllTime())
 	f("up to the last sample", open, hourly(t, "a", 6, 1, 30, 2, 36, 0), "1,64800! 1.5,43200!")
 }
 
@@ -122,7 +123,7 @@ func TestDeltaSeriesDoNotHold(t *testing.T) {
 
 func TestHeldWindowsAreLimited(t *testing.T) {
 	req := between(t, 0, 1, 1, "duration")
-	req.Query = req.Query.Within(aggregate.AllTime())
+	req.Query = req.Query.Within(calendar.AllTime())
 	_, err := search(req, hourly(t, "a", -2*aggregate.WindowsMax, 1, 0, 1))
 	if !errors.Is(err, aggregate.ErrTooManyWindows) {
 		t.Errorf("%v, want %v", err, aggregate.ErrTooManyWindows)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -154,7 +155,7 @@ func TestQuantilesWithConcurrentWrites(t *testing.T) {
 
 // TestTooManyCellsForQuantiles checks that a search is rejected before it requests more than it may hold.
 func TestTooManyCellsForQuantiles(t *testing.T) {
-	window, err := aggregate.WindowOf(1)
+	window, err := calendar.WindowOf(1)
 	if err != nil {
 		t.Fatal(err)
 	}

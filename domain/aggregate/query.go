@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -29,8 +30,8 @@ const (
 type Query struct { //nolint:recvcheck // immutable; methods that folds call for each window avoid the copy
 	metric   metric.Metric
 	matchers metric.Matchers
-	span     TimeRange
-	window   Window
+	span     calendar.TimeRange
+	window   calendar.Window
 	groupBy  []string
 	where    Where
 	detail   Detail
@@ -45,8 +46,8 @@ type Query struct { //nolint:recvcheck // immutable; methods that folds call for
 type QuerySpec struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
-	Range    TimeRange // zero: AllTime
-	Window   Window
+	Range    calendar.TimeRange // zero: AllTime
+	Window   calendar.Window
 	GroupBy  []string // tag keys, each once
 	Where    Where    // zero: every sample
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
@@ -61,8 +62,8 @@ func NewQuery(spec QuerySpec) (Query, error) {
 	if spec.Metric.IsZero() {
 		return Query{}, fault.Field("metric", "is missing", "a metric name")
 	}
-	if !spec.Range.given {
-		spec.Range = AllTime()
+	if spec.Range == (calendar.TimeRange{}) {
+		spec.Range = calendar.AllTime()
 	}
 	seen := make(map[string]bool, len(spec.GroupBy))
 	for _, key := range spec.GroupBy {
@@ -109,8 +110,8 @@ func IsUnknownDetail(err error) bool {
 }
 
 // CheckWindows returns an error for more than WindowsMax windows between first and last.
-func CheckWindows(w Window, first, last metric.Timestamp) error {
-	if w.width == 0 {
+func CheckWindows(w calendar.Window, first, last metric.Timestamp) error {
+	if w.Width() == 0 {
 		return nil
 	}
 	if n := (int64(w.Start(last)) - int64(w.Start(first))) / w.Width(); n >= WindowsMax {
@@ -135,10 +136,10 @@ func (q Query) Metric() metric.Metric { return q.metric }
 func (q Query) Matchers() metric.Matchers { return q.matchers }
 
 // Range returns the time range.
-func (q Query) Range() TimeRange { return q.span }
+func (q Query) Range() calendar.TimeRange { return q.span }
 
 // Window returns how time is divided into buckets.
-func (q Query) Window() Window { return q.window }
+func (q Query) Window() calendar.Window { return q.window }
 
 // GroupBy returns the tag keys to group by; callers must not change it.
 func (q Query) GroupBy() []string { return q.groupBy }
@@ -159,7 +160,7 @@ func (q Query) OfPart(p metric.Part) (_ Query, err error) {
 }
 
 // Within returns q for another range, however many windows that spans.
-func (q Query) Within(r TimeRange) Query {
+func (q Query) Within(r calendar.TimeRange) Query {
 	q.span = r
 	return q
 }
@@ -178,7 +179,7 @@ func (q Query) withDetail(detail Detail) Query {
 
 // WithoutWindows returns q without windows and with detail, which must not be DetailNarrow.
 func (q Query) WithoutWindows(detail Detail) Query {
-	q.window, q.detail, q.narrowing = Window{}, detail, Narrowing{}
+	q.window, q.detail, q.narrowing = calendar.Window{}, detail, Narrowing{}
 	return q
 }
 
@@ -195,8 +196,8 @@ func (q Query) OnlyNewest() bool { return q.detail&DetailNewest != 0 }
 
 // Earlier returns a query for all samples before the range of q.
 func (q Query) Earlier() Query {
-	q.span = TimeRange{times: metric.Between(metric.TimestampMin, q.span.From()-1), given: true}
-	q.window, q.narrowing, q.detail = Window{}, Narrowing{}, 0
+	q.span = calendar.Between(metric.TimestampMin, q.span.From()-1)
+	q.window, q.narrowing, q.detail = calendar.Window{}, Narrowing{}, 0
 	return q
 }
 

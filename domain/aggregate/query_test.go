@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -28,39 +29,27 @@ func mustQuery(t interface{ Fatalf(string, ...any) }, spec aggregate.QuerySpec) 
 	return q
 }
 
-func mustRange(t interface{ Fatalf(string, ...any) }, from, to metric.Timestamp) aggregate.TimeRange {
-	r, err := aggregate.NewTimeRange(&from, &to)
+func mustWindow(t interface{ Fatalf(string, ...any) }, text string) calendar.Window {
+	w, err := calendar.ParseWindow(text)
+	if err != nil {
+		t.Fatalf("ParseWindow(%q): %v", text, err)
+	}
+	return w
+}
+
+func mustRange(t interface{ Fatalf(string, ...any) }, from, to metric.Timestamp) calendar.TimeRange {
+	r, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		t.Fatalf("NewTimeRange(%d, %d): %v", from, to, err)
 	}
 	return r
 }
 
-func TestRange(t *testing.T) {
-	r := mustRange(t, -5, 5)
-	for at, want := range map[metric.Timestamp]bool{-6: false, -5: true, 0: true, 5: true, 6: false} {
-		if got := r.Contains(at); got != want {
-			t.Errorf("Contains(%d)=%v, want %v", at, got, want)
-		}
-	}
-	at := metric.Timestamp(7)
-	if r, err := aggregate.NewTimeRange(&at, nil); err != nil || r.From() != 7 || r.To() != metric.TimestampMax {
-		t.Errorf("range from 7 is %v, %v", r, err)
-	}
-	if r, err := aggregate.NewTimeRange(nil, &at); err != nil || r.From() != metric.TimestampMin || r.To() != 7 {
-		t.Errorf("range to 7 is %v, %v", r, err)
-	}
-	before := at - 1
-	if _, err := aggregate.NewTimeRange(&at, &before); fault.KindOf(err) != fault.Invalid {
-		t.Errorf("a range that ends before it starts: %v, want Invalid", err)
-	}
-}
-
 func TestQueryKeepsTheInstantZero(t *testing.T) {
 	if r := mustQuery(t, aggregate.QuerySpec{Range: mustRange(t, 0, 0)}).Range(); r.From() != 0 || r.To() != 0 {
 		t.Errorf("range of the instant 0 became %v", r)
 	}
-	if r := mustQuery(t, aggregate.QuerySpec{}).Range(); r != aggregate.AllTime() {
+	if r := mustQuery(t, aggregate.QuerySpec{}).Range(); r != calendar.AllTime() {
 		t.Errorf("no range became %v, want everything", r)
 	}
 }

@@ -26,6 +26,8 @@ func (s Step) speed() float64 { return s.Growth / seconds(metric.Timestamp(s.Mic
 // end: one and a half steps.
 func (s Step) reach() metric.Timestamp { return metric.Timestamp(s.Micros + s.Micros/2) }
 
+const microsPerSecond = int64(1_000_000)
+
 func seconds(micros metric.Timestamp) float64 { return float64(micros) / float64(microsPerSecond) }
 
 // OuterSteps are the first and the last step of a series that have a duration. Both are zero if it has none.

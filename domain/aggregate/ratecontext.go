@@ -1,6 +1,9 @@
 package aggregate
 
-import "github.com/raftmetrics/raftmetrics/domain/metric"
+import (
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // The samples in a range suffice for the rate of series that report regularly, and several times within it. Others also
 // need their context, which is the samples around the range. A second round reads it.
@@ -59,7 +62,8 @@ func (q Query) withContext(context metric.Timestamp) Query {
 		inside.To = int64(metric.TimestampMax)
 	}
 	q.window = q.window.Framed(inside)
-	q.span = TimeRange{times: wider.Intersect(metric.AllTime), given: true}
+	wider = wider.Intersect(metric.AllTime)
+	q.span = calendar.Between(wider.First(), wider.Last())
 	q.detail &= DetailSteps | DetailLead | DetailRates
 	return q
 }
@@ -70,7 +74,7 @@ func (b *Builder) unframe(t, plain *Timeline) {
 	inside := t.Cells[:0]
 	for _, c := range t.Cells {
 		if b.query.span.Contains(c.Start) {
-			c.Start, c.end = b.query.window.bounds(c.Start)
+			c.Start, c.end = b.query.window.Bounds(c.Start)
 			c.Deltas = Compensated{}
 			inside = append(inside, c)
 		}

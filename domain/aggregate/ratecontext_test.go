@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -37,8 +38,8 @@ func wantRates(t *testing.T, from, to *metric.Timestamp, now int64, all []trace)
 	t.Helper()
 	for _, width := range []int64{0, 5 * minute} {
 		spec := aggregate.QuerySpec{}
-		spec.Range, _ = aggregate.NewTimeRange(from, to)
-		spec.Window, _ = aggregate.WindowOf(width)
+		spec.Range, _ = calendar.NewTimeRange(from, to)
+		spec.Window, _ = calendar.WindowOf(width)
 		result, err := search(aggregate.Request{
 			Query: mustQuery(
 				t,

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -100,14 +101,14 @@ func TestFinishWithoutWindows(t *testing.T) {
 }
 
 func TestFinishFills(t *testing.T) {
-	ten, err := aggregate.WindowOf(10)
+	ten, err := calendar.WindowOf(10)
 	if err != nil {
 		t.Fatal(err)
 	}
 	open := aggregate.QuerySpec{Window: ten}
 	closed := aggregate.QuerySpec{Window: ten, Range: mustRange(t, 5, 45)}
 	from := metric.Timestamp(5)
-	halfRange, err := aggregate.NewTimeRange(&from, nil)
+	halfRange, err := calendar.NewTimeRange(&from, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +163,7 @@ func TestFinishFills(t *testing.T) {
 }
 
 func TestFinishLimits(t *testing.T) {
-	ten, err := aggregate.WindowOf(10)
+	ten, err := calendar.WindowOf(10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +191,7 @@ func TestFinishLimits(t *testing.T) {
 }
 
 func TestFinishOverflow(t *testing.T) {
-	ten, err := aggregate.WindowOf(10)
+	ten, err := calendar.WindowOf(10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +214,7 @@ func TestFinishOverflow(t *testing.T) {
 
 // TestRateThatOverflows divides an increase that float64 can hold by less than a second.
 func TestRateThatOverflows(t *testing.T) {
-	short, err := aggregate.WindowOf(100_000)
+	short, err := calendar.WindowOf(100_000)
 	if err != nil {
 		t.Fatal(err)
 	}

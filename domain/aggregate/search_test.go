@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -260,7 +261,7 @@ var anyQuery = rapid.Custom(func(r *rapid.T) aggregate.Request {
 		spec.GroupBy = []string{"host"}
 	}
 	if rapid.Bool().Draw(r, "windows") {
-		spec.Window, _ = aggregate.WindowOf(rapid.Int64Range(1, 50).Draw(r, "width"))
+		spec.Window, _ = calendar.WindowOf(rapid.Int64Range(1, 50).Draw(r, "width"))
 	}
 	if rapid.Bool().Draw(r, "where") {
 		op := aggregate.Comparison(rapid.IntRange(1, 6).Draw(r, "op"))

@@ -8,13 +8,14 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // TestGroupsDoNotAlias checks the slices that share slabs: each group has the same result as it does alone, and
 // appending to one part of a table or result changes no other part.
 func TestGroupsDoNotAlias(t *testing.T) {
-	window, err := aggregate.WindowOf(7)
+	window, err := calendar.WindowOf(7)
 	if err != nil {
 		t.Fatal(err)
 	}

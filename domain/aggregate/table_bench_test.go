@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -18,7 +19,7 @@ const (
 
 func byHostAndHour(b *testing.B) aggregate.Query {
 	b.Helper()
-	hour, err := aggregate.ParseWindow("1h")
+	hour, err := calendar.ParseWindow("1h")
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -127,7 +128,7 @@ func resultOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups i
 // BenchmarkFilledWindows computes a result with 10,000 windows of which two have samples.
 func BenchmarkFilledWindows(b *testing.B) {
 	const windows = 10_000
-	second, err := aggregate.ParseWindow("1s")
+	second, err := calendar.ParseWindow("1s")
 	if err != nil {
 		b.Fatal(err)
 	}

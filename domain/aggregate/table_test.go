@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -58,7 +59,7 @@ func plain(t aggregate.Table) map[string]aggregate.Parts {
 }
 
 func TestTablesInAnySplit(t *testing.T) {
-	width, err := aggregate.WindowOf(7)
+	width, err := calendar.WindowOf(7)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +117,7 @@ func TestBuilderOmitsEmptyCells(t *testing.T) {
 }
 
 func TestBuilderLimits(t *testing.T) {
-	window, err := aggregate.WindowOf(1)
+	window, err := calendar.WindowOf(1)
 	if err != nil {
 		t.Fatal(err)
 	}

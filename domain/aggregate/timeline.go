@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -137,7 +138,7 @@ func (b *Builder) timeCell(t *Timeline, at metric.Timestamp) *TimeCell {
 			return c
 		}
 	}
-	start, end := b.query.window.bounds(at)
+	start, end := b.query.window.Bounds(at)
 	i, found := t.find(start)
 	if !found {
 		i = len(t.Cells)
@@ -266,10 +267,10 @@ func (q Query) RestoreTimeline(t *Timeline) error {
 	}
 	for i := range t.Cells {
 		c := &t.Cells[i]
-		if c.Start < metric.TimestampMin-metric.Timestamp(2*windowWidthMax) || c.Start > metric.TimestampMax {
+		if c.Start < metric.TimestampMin-metric.Timestamp(2*calendar.WindowWidthMax) || c.Start > metric.TimestampMax {
 			return errParts
 		}
-		start, end := q.window.bounds(c.Start)
+		start, end := q.window.Bounds(c.Start)
 		if start != c.Start || (i > 0 && start <= t.Cells[i-1].Start) {
 			return errParts
 		}

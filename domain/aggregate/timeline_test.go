@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/overtime"
 )
@@ -48,8 +49,8 @@ var (
 			from, to = to, from
 		}
 		spec := aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "group by")}
-		spec.Range, _ = aggregate.NewTimeRange(from, to)
-		spec.Window, _ = aggregate.WindowOf(rapid.SampledFrom([]int64{0, hour, 6 * hour, 24 * hour}).Draw(r, "width"))
+		spec.Range, _ = calendar.NewTimeRange(from, to)
+		spec.Window, _ = calendar.WindowOf(rapid.SampledFrom([]int64{0, hour, 6 * hour, 24 * hour}).Draw(r, "width"))
 		if rapid.Bool().Draw(r, "where") {
 			spec.Where, _ = aggregate.NewWhere(aggregate.Greater, 1)
 		}

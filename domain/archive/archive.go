@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -92,7 +92,7 @@ type MetricSummary struct {
 type Tombstone struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
-	Range    aggregate.TimeRange
+	Range    calendar.TimeRange
 	// WholeRecords applies Range to the times of records, not of their stored values.
 	WholeRecords bool
 	// Event, unless zero, limits it to the samples with this ID. It needs format level 6.

@@ -3,7 +3,7 @@ package archive
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -98,7 +98,7 @@ func (s State) expireFormer(c Cutoffs) (_ State, changed bool) {
 
 // HasUnseen reports whether a range may have samples that deletions reach and queries do not: those of detached
 // archives, and of days that are still to be taken over.
-func (s State) HasUnseen(r aggregate.TimeRange) bool {
+func (s State) HasUnseen(r calendar.TimeRange) bool {
 	first := DayOf(r.From())
 	return first < s.Takeover.End() || slices.ContainsFunc(s.Unpurged, func(u Unpurged) bool { return first < u.End })
 }
@@ -140,7 +140,7 @@ func deletionsWithin(list []Deletion, first, end Day) (parts []Deletion) {
 func (d Deletion) within(first, end Day) (Deletion, bool) {
 	from, to := max(d.Range.From(), first.Start()), min(d.Range.To(), end.Start()-1)
 	var err error
-	d.Range, err = aggregate.NewTimeRange(&from, &to)
+	d.Range, err = calendar.NewTimeRange(&from, &to)
 	return d, err == nil
 }
 

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // largeDeletion takes a little less than a tenth of DeletionsBytesMax.
 func largeDeletion(n int) *Deletion {
 	name, _ := metric.New(fmt.Sprintf("%s%02d", strings.Repeat("m", 95), n))
-	return &Deletion{Metrics: slices.Repeat([]metric.Metric{name}, 1000), Range: aggregate.AllTime()}
+	return &Deletion{Metrics: slices.Repeat([]metric.Metric{name}, 1000), Range: calendar.AllTime()}
 }
 
 func TestRequiredDeletionIsRecordedOrRejected(t *testing.T) {

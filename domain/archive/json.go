@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -117,7 +117,7 @@ func (d *Deletion) UnmarshalJSON(data []byte) error {
 	}
 	var errMatchers, errRange error
 	d.Matchers, errMatchers = metric.NewSelection(list)
-	d.Range, errRange = aggregate.NewTimeRange(&r.From, &r.To)
+	d.Range, errRange = calendar.NewTimeRange(&r.From, &r.To)
 	return errors.Join(errEvent, errMatchers, errRange)
 }
 

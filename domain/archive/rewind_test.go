@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -33,7 +33,7 @@ func reopened(t *testing.T, s State) State {
 }
 
 func TestReopening(t *testing.T) {
-	deletion := Change{Delete: &Deletion{Range: aggregate.AllTime()}}
+	deletion := Change{Delete: &Deletion{Range: calendar.AllTime()}}
 	before := applied(t, threeDays(t), deletion, expiry(metric.Cutoffs{Default: metric.TimestampMax}))
 	loaded := Change{Step: &Step{After: before.Step, Rewind: &Rewind{Phase: Loaded, Day: 2}}}
 	if _, _, err := before.Apply(loaded); !errors.Is(err, ErrChanged) {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -73,7 +73,7 @@ type Deletion struct {
 	Revision     uint64 // of the state that first had it
 	Metrics      []metric.Metric
 	Matchers     metric.Matchers
-	Range        aggregate.TimeRange
+	Range        calendar.TimeRange
 	WholeRecords bool
 	Event        metric.EventID
 }

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -39,7 +39,7 @@ func TestIndexKeepsTheState(t *testing.T) {
 	}
 	s := applied(t, closedBefore(t, 100),
 		Change{Step: &Step{Commit: &Version{Day: -3, Attempt: "a", Checksum: "c"}}},
-		Change{Delete: &Deletion{Metrics: []metric.Metric{name}, Matchers: matchers, Range: aggregate.AllTime()}},
+		Change{Delete: &Deletion{Metrics: []metric.Metric{name}, Matchers: matchers, Range: calendar.AllTime()}},
 		expiry(metric.Cutoffs{Epoch: 7, Default: 5, Rules: []metric.CutoffRule{{Pattern: "x*", Before: 1 << 55}}}))
 	if end := Day(100).Start(); s.Deletions[0].Range.To() != end-1 || s.Cutoffs[0].Rules[0].Before != end {
 		t.Errorf("%+v hides more than the closed days", s)

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -12,7 +12,7 @@ func TestUnpurged(t *testing.T) {
 	var s State
 	for i := range unpurgedMax + 1 {
 		s.URL = strconv.Itoa(i)
-		s.Deletions = []Deletion{{Range: aggregate.AllTime()}}
+		s.Deletions = []Deletion{{Range: calendar.AllTime()}}
 		s.Cutoffs = []Cutoffs{{Cutoffs: metric.Cutoffs{Default: Day(99).Start()}}}
 		s = applied(t, s, Change{Step: &Step{Detach: true}})
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -149,7 +150,7 @@ func NewQuery(step int64, steps int, parts ...Part) (Query, error) {
 }
 
 // check returns the times of the samples that p needs, and sorts its tags.
-func (p *Part) check(step int64, steps int) (span aggregate.TimeRange, err error) {
+func (p *Part) check(step int64, steps int) (span calendar.TimeRange, err error) {
 	switch {
 	case p.Function < Newest || p.Function >= functionsEnd:
 		return span, errUnknown
@@ -167,7 +168,7 @@ func (p *Part) check(step int64, steps int) (span aggregate.TimeRange, err error
 	}
 	from := metric.Timestamp(max(least, p.First-p.Range.Milliseconds()+1) * microsPerMilli)
 	to := metric.Timestamp((p.First+int64(steps-1)*step)*microsPerMilli + microsPerMilli - 1)
-	return aggregate.NewTimeRange(&from, &to)
+	return calendar.NewTimeRange(&from, &to)
 }
 
 // windows returns the ranges of p for a step in milliseconds.

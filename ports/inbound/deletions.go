@@ -3,7 +3,7 @@ package inbound
 import (
 	"context"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -13,7 +13,7 @@ const DeletionSelectorsMax = 100
 // SeriesDeletion selects the samples in Range of the series that any of Selectors selects, and their exemplars.
 type SeriesDeletion struct {
 	Selectors []metric.Selector
-	Range     aggregate.TimeRange // not zero
+	Range     calendar.TimeRange // not zero
 	// Event, unless zero, restricts the deletion to the samples with this ID. It needs one selector with a metric.
 	Event metric.EventID
 	// AllowClusterState lets a selector name a metric of the cluster's own state.

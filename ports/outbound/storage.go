@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -119,7 +120,7 @@ type Deletion struct {
 	Metric   metric.Metric
 	Others   []metric.Metric // further metrics, each once
 	Matchers metric.Matchers // zero: all series
-	Range    aggregate.TimeRange
+	Range    calendar.TimeRange
 	// Keys, unless empty, replace Matchers. They are distinct series of the metrics, and no part of a command.
 	Keys []string
 	// WholeRecords applies Range to the times of records. The state machine resolves it; storage ignores it.

@@ -155,6 +155,9 @@ func forbidden(from, to string) (reason string, ok bool) {
 		}
 		return "", true
 	}
+	if rel == "domain/aggregate" && under(from, "domain/calendar", "adapters/access") {
+		return "times and windows need only domain/calendar", true
+	}
 	switch {
 	case under(from, "domain"):
 		switch {

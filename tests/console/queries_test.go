@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
@@ -115,8 +115,8 @@ func typedTimes(t *testing.T, u *user) {
 						name, text, now.UnixMilli(), latest))
 				u.must(err)
 				want := "NaN"
-				if at, err := aggregate.ParseTimeIn("from", text, now, latest,
-					aggregate.NewZone(location)); err == nil {
+				if at, err := calendar.ParseTimeIn("from", text, now, latest,
+					calendar.NewZone(location)); err == nil {
 					want = strconv.FormatInt(at.Time().UnixMilli(), 10)
 				}
 				if got != want {

@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
@@ -332,7 +333,7 @@ func windowBounds(t *testing.T, u *user) {
 	for _, name := range []string{"UTC", "Europe/Berlin", "America/Havana", "Australia/Lord_Howe", "Asia/Kolkata"} {
 		location, err := time.LoadLocation(name)
 		u.must(err)
-		zone := aggregate.NewZone(location)
+		zone := calendar.NewZone(location)
 		summer := time.Date(2024, 7, 1, 0, 0, 0, 0, location)
 		before, after := summer.ZoneBounds()
 		if after.IsZero() {
@@ -340,7 +341,7 @@ func windowBounds(t *testing.T, u *user) {
 			after = summer.AddDate(0, 6, 0)
 		}
 		for _, text := range []string{"1h", "2h", "6h", "1d", "3d", "1w", "1mo", "1y"} {
-			window, err := aggregate.ParseWindowIn(text, zone)
+			window, err := calendar.ParseWindowIn(text, zone)
 			u.must(err)
 			var times, want []string
 			for _, change := range []time.Time{before, after} {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -186,7 +187,7 @@ func (h *endedHistory) anyTime() int64 { return (1 + h.random.Int64N(9)) * 7 * 3
 
 func (h *endedHistory) anySeries() metric.Series { return h.series[h.random.IntN(len(h.series))] }
 
-func (h *endedHistory) anyRange() aggregate.TimeRange {
+func (h *endedHistory) anyRange() calendar.TimeRange {
 	a, b := h.anyTime(), h.anyTime()
 	return rangeOf(h, min(a, b), max(a, b))
 }
@@ -200,7 +201,7 @@ func (h *endedHistory) anyDeletion() *outbound.Deletion {
 		d.Matchers = matchersOf(h, tags...)
 	}
 	if !d.Matchers.IsZero() && h.random.IntN(4) == 0 {
-		d.Range = aggregate.AllTime()
+		d.Range = calendar.AllTime()
 	}
 	if h.random.IntN(4) == 0 {
 		a, b := h.anySeries(), h.anySeries()

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -173,7 +174,7 @@ func testDelete(t env) {
 	between := func(from, to int64) operation {
 		return operation{delete: &outbound.Deletion{Metric: m, Range: rangeOf(t, from, to)}}
 	}
-	all := operation{delete: &outbound.Deletion{Metric: m, Range: aggregate.AllTime()}}
+	all := operation{delete: &outbound.Deletion{Metric: m, Range: calendar.AllTime()}}
 	runScript(t, func(step func(operation)) {
 		t.Helper()
 		write := func(samples ...sample) { step(operation{samples: samples}) }
@@ -201,7 +202,7 @@ func testDelete(t env) {
 func testDeleteRestart(t env) {
 	s := start(t, Options{}, 1)
 	samples := ramp(t, 0, 500)
-	all := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
+	all := outbound.Deletion{Metric: nameOf(t, "m"), Range: calendar.AllTime()}
 	s.append(0, samples...)
 	s.cut(0, 1)
 	s.delete(0, all, true)
@@ -304,7 +305,7 @@ func testForgottenSnapshot(t env) {
 			{Pattern: "n", Before: metric.Timestamp(hour)},
 		}}},
 		{samples: []sample{{a, 3, 6}, {n, hour, 4}}},
-		{delete: &outbound.Deletion{Metric: n.Name(), Range: aggregate.AllTime()}},
+		{delete: &outbound.Deletion{Metric: n.Name(), Range: calendar.AllTime()}},
 		{samples: []sample{{n, 2 * hour, 7}}},
 	} {
 		from.step(o)
@@ -324,7 +325,7 @@ func testForgottenSnapshot(t env) {
 		{retain: &metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(2 * hour)}}, // earlier than what came along
 		{retain: &metric.Cutoffs{Epoch: 3, Default: metric.TimestampMin}},
 		{samples: []sample{{n, 1, 1}}},
-		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}},
+		{delete: &outbound.Deletion{Metric: a.Name(), Range: calendar.AllTime()}},
 	} {
 		to.step(o)
 		to.checkAll()
@@ -385,7 +386,7 @@ func testListings(t env) {
 	s.cut(0, 1)
 	s.flush(0, 1)
 	check()
-	s.delete(0, outbound.Deletion{Metric: nameOf(t, "mem"), Range: aggregate.AllTime()}, true)
+	s.delete(0, outbound.Deletion{Metric: nameOf(t, "mem"), Range: calendar.AllTime()}, true)
 	parts[0] = slices.DeleteFunc(parts[0], func(x sample) bool { return x.series.Name() == nameOf(t, "mem") })
 	check()
 }

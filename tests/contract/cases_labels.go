@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -15,7 +15,7 @@ func testDeleteByLabel(t env) {
 	const day = 24 * 3600 * second
 	a, b, c := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, `m{h="c"}`)
 	na, nb := seriesOf(t, `n{h="a"}`), seriesOf(t, `n{h="b"}`)
-	ofHost := func(host string, span aggregate.TimeRange, others ...metric.Metric) operation {
+	ofHost := func(host string, span calendar.TimeRange, others ...metric.Metric) operation {
 		matchers := matchersOf(t, metric.Tag{Key: "h", Value: host})
 		return operation{delete: &outbound.Deletion{Metric: a.Name(), Others: others, Matchers: matchers, Range: span}}
 	}
@@ -28,14 +28,14 @@ func testDeleteByLabel(t env) {
 	runScript(t, func(step func(operation)) {
 		t.Helper()
 		step(operation{samples: all})
-		step(ofHost("none", aggregate.AllTime()))
+		step(ofHost("none", calendar.AllTime()))
 		step(ofHost("c", rangeOf(t, 2, 2)))
 		step(endBefore(3 * day))
 		step(ofHost("a", rangeOf(t, day, day), na.Name()))
 		step(ofHost("b", rangeOf(t, 2, 2*day), na.Name()))
 		step(ofHost("a", rangeOf(t, 2*day, 2*day))) // The next older sample is hidden by a tombstone.
 		step(operation{samples: []sample{{a, day, 30}, {b, 1, 31}, {c, 2, 32}}, replace: true})
-		step(ofHost("a", aggregate.AllTime(), na.Name()))
+		step(ofHost("a", calendar.AllTime(), na.Name()))
 		step(operation{remove: true})
 		step(operation{samples: []sample{{a, 1, 33}, {na, 2, 34}}})
 	})
@@ -51,7 +51,7 @@ func testDeleteRankings(t env) {
 	}
 	s.append(0, samples...)
 	s.delete(0, outbound.Deletion{
-		Metric: bad.Name(), Matchers: matchersOf(t, bad.Tags().All()...), Range: aggregate.AllTime(),
+		Metric: bad.Name(), Matchers: matchersOf(t, bad.Tags().All()...), Range: calendar.AllTime(),
 	}, true)
 	s.removeEmpty(0, 1)
 	for kind, name := range map[metric.ListingKind]string{metric.RankMetrics: "m", metric.RankTags: "h"} {

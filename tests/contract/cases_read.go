@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -45,19 +46,19 @@ func matchersOf(t failer, tags ...metric.Tag) metric.Matchers {
 	return m
 }
 
-func rangeOf(t failer, from, to int64) aggregate.TimeRange {
+func rangeOf(t failer, from, to int64) calendar.TimeRange {
 	t.Helper()
 	a, b := metric.Timestamp(from), metric.Timestamp(to)
-	r, err := aggregate.NewTimeRange(&a, &b)
+	r, err := calendar.NewTimeRange(&a, &b)
 	if err != nil {
 		t.Fatalf("NewTimeRange(%d, %d): %v", from, to, err)
 	}
 	return r
 }
 
-func windowOf(t failer, text string) aggregate.Window {
+func windowOf(t failer, text string) calendar.Window {
 	t.Helper()
-	w, err := aggregate.ParseWindow(text)
+	w, err := calendar.ParseWindow(text)
 	if err != nil {
 		t.Fatalf("ParseWindow(%q): %v", text, err)
 	}

@@ -3,7 +3,7 @@ package contract
 import (
 	"fmt"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -12,7 +12,7 @@ import (
 // testRemoveEmpty removes series that were deleted or have expired, and writes them again.
 func testRemoveEmpty(t env) {
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")
-	all := operation{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}}
+	all := operation{delete: &outbound.Deletion{Metric: a.Name(), Range: calendar.AllTime()}}
 	cutoffs := func(epoch uint64, hours int64) operation {
 		return operation{retain: &metric.Cutoffs{Epoch: epoch, Default: metric.Timestamp(hours * 3600 * second)}}
 	}
@@ -45,7 +45,7 @@ func testRemoveEmpty(t env) {
 // testRemovedNumbers appends to removed series by number. These numbers are rejected and never reused.
 func testRemovedNumbers(t env) {
 	s := start(t, Options{SeriesMax: 3}, 1)
-	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: aggregate.AllTime()}
+	everything := outbound.Deletion{Metric: nameOf(t, "m"), Range: calendar.AllTime()}
 	byNumber := func(number uint32) error {
 		return s.store.Append(s.ctx, 0, outbound.Columns{
 			Keys: []string{""}, Numbers: []uint32{number}, Series: []uint32{0}, Timestamps: []int64{1},
@@ -88,7 +88,7 @@ func testRemovedSnapshot(t env) {
 	a, b, n := seriesOf(t, `m{h="a"}`), seriesOf(t, `m{h="b"}`), seriesOf(t, "n")
 	for _, o := range []operation{
 		{samples: []sample{{a, 1, 1}, {n, 1, 1}, {b, 1, 1}}},
-		{delete: &outbound.Deletion{Metric: a.Name(), Range: aggregate.AllTime()}},
+		{delete: &outbound.Deletion{Metric: a.Name(), Range: calendar.AllTime()}},
 		{remove: true},
 	} {
 		from.step(o)
@@ -119,7 +119,7 @@ func testLargestMetric(t env) {
 	remove := func(name string) {
 		t.Helper()
 		if _, err := s.store.Delete(s.ctx, 0,
-			outbound.Deletion{Metric: nameOf(t, name), Range: aggregate.AllTime()}); err != nil {
+			outbound.Deletion{Metric: nameOf(t, name), Range: calendar.AllTime()}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.store.RemoveEmptySeries(s.ctx, 0); err != nil {

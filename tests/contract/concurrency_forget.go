@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -58,7 +59,7 @@ type forgetLoad struct {
 
 func (l *forgetLoad) write(ctx context.Context, cuts chan<- struct{}) error {
 	defer close(cuts)
-	everything := outbound.Deletion{Metric: l.query.Metric(), Range: aggregate.AllTime()}
+	everything := outbound.Deletion{Metric: l.query.Metric(), Range: calendar.AllTime()}
 	for round := 1; round <= forgetRounds; round++ {
 		for i := range l.samples {
 			l.samples[i].value = float64(round)

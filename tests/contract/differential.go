@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -176,7 +177,7 @@ func (d *differential) appendBatch(r *rapid.T, replace bool, draw func() sample)
 
 // deleteSome deletes a range of some series of one or two metrics, or all of them, in every shard.
 func (d *differential) deleteSome(r *rapid.T) {
-	deletion := outbound.Deletion{Metric: nameOf(r, anyMetric.Draw(r, "metric")), Range: aggregate.AllTime()}
+	deletion := outbound.Deletion{Metric: nameOf(r, anyMetric.Draw(r, "metric")), Range: calendar.AllTime()}
 	if rapid.Bool().Draw(r, "ranged") {
 		deletion.Range = anyRange(r)
 	}
@@ -313,7 +314,7 @@ func anyMatchers(r *rapid.T) metric.Matchers {
 	return m
 }
 
-func anyRange(r *rapid.T) aggregate.TimeRange {
+func anyRange(r *rapid.T) calendar.TimeRange {
 	from := rapid.Int64Range(-7200, 7200).Draw(r, "from") * second
 	return rangeOf(r, from, from+rapid.Int64Range(0, 7200).Draw(r, "length")*second)
 }
@@ -337,7 +338,7 @@ func anySpec(r *rapid.T) aggregate.QuerySpec {
 }
 
 // anyCalendar returns windows of two hours or a month in a zone whose clocks change, on an hour or not.
-func anyCalendar(r *rapid.T) aggregate.Window {
+func anyCalendar(r *rapid.T) calendar.Window {
 	const hour = 3600 * second
 	span, months := 2*hour, int64(0)
 	if rapid.Bool().Draw(r, "months") {
@@ -345,7 +346,7 @@ func anyCalendar(r *rapid.T) aggregate.Window {
 	}
 	at := rapid.SampledFrom([]int64{-hour, 0, 30 * 60 * second, 1234 * second}).Draw(r, "clocks change")
 	offset := rapid.SampledFrom([]int64{0, hour, -hour, 1800 * second, 2996 * second}).Draw(r, "offset")
-	w, err := aggregate.CalendarWindow(span, months, []aggregate.Shift{
+	w, err := calendar.LocalWindow(span, months, []calendar.Shift{
 		{At: -1000 * hour, Offset: offset}, {At: at, Offset: offset + hour}, {At: at + 3*hour, Offset: offset},
 	})
 	if err != nil {
@@ -374,7 +375,7 @@ func (d *differential) execAny(r *rapid.T) {
 		"first,last", "stddev,avg", "rate,increase,delta", "p50,p99", "last,rate,stddev,p10", "min,max,count,sum",
 		"integral,duration", "duration,rate,count",
 	}).Draw(r, "functions")
-	if strings.Contains(functions, "duration") && !spec.Window.IsZero() && spec.Range == (aggregate.TimeRange{}) {
+	if strings.Contains(functions, "duration") && !spec.Window.IsZero() && spec.Range == (calendar.TimeRange{}) {
 		spec.Range = anyRange(r) // Values would hold in more windows than a result may have.
 	}
 	d.checkResult(spec, functionsOf(r, functions), samples, ids...)

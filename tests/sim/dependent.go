@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -186,6 +186,6 @@ func (d *dependents) deletion(now time.Duration) (*outbound.Deletion, error) {
 	offsets := []metric.Timestamp{0, 1, 500, metric.Millisecond - 1}
 	ends := []metric.Timestamp{d.moment(now) + pick(d.rng, offsets), d.moment(now) + pick(d.rng, offsets)}
 	slices.Sort(ends)
-	span, err := aggregate.NewTimeRange(&ends[0], &ends[1])
+	span, err := calendar.NewTimeRange(&ends[0], &ends[1])
 	return &outbound.Deletion{Metric: pick(d.rng, d.series()).Name(), Range: span, WholeRecords: true}, err
 }

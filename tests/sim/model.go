@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -143,7 +143,7 @@ func (m model) addDelta(r row) {
 }
 
 // deleteRange deletes the records of a series in a range, and returns how many had a finite value.
-func (m model) deleteRange(series metric.Series, span aggregate.TimeRange) uint64 {
+func (m model) deleteRange(series metric.Series, span calendar.TimeRange) uint64 {
 	removed := m.remove(series, func(r row) bool { return span.Contains(r.at) })
 	return uint64(len(filter(removed, func(r row) bool { return metric.IsFinite(r.value) })))
 }

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -105,7 +105,7 @@ func (h *history) write(op *operation, series metric.Series, at metric.Timestamp
 func (h *history) forget(w *world) *operation {
 	op := &operation{
 		world: w, id: len(h.ops),
-		deletion: &outbound.Deletion{Metric: h.doomed[0].Name(), Range: aggregate.AllTime()},
+		deletion: &outbound.Deletion{Metric: h.doomed[0].Name(), Range: calendar.AllTime()},
 	}
 	if w.rng.IntN(2) == 0 {
 		matchers, err := metric.NewMatchers(h.doomed[w.rng.IntN(len(h.doomed))].Tags().All())

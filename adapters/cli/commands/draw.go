@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
 const (
@@ -216,7 +216,7 @@ func (g groupResponse) name() string {
 
 // span returns the length of a time range that has a start.
 func (s *session) span(ctx context.Context) (time.Duration, error) {
-	if since, err := aggregate.ParseWindow(strings.TrimPrefix(s.flags.since, "-")); err == nil {
+	if since, err := calendar.ParseWindow(strings.TrimPrefix(s.flags.since, "-")); err == nil {
 		return time.Duration(since.Width()) * time.Microsecond, nil
 	}
 	from, err := s.parseTime(ctx, "from", s.flags.from)

@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -243,7 +243,7 @@ func (o *promQLOptions) promRange(ctx context.Context, s *session) (query url.Va
 	if s.isSet("step") {
 		step = o.step
 	}
-	width, err := aggregate.ParseWindow(step)
+	width, err := calendar.ParseWindow(step)
 	if err != nil || width.Width() <= 0 {
 		return nil, 0, fault.Field("--step", "is "+step, "a span such as 30s, 5m or 1d")
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/prove"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -72,7 +72,7 @@ func (c *factory) runProve(cmd *cobra.Command, args []string, o proveOptions) (e
 	ctx := cmd.Context()
 	length := time.Minute
 	if cmd.Flags().Changed("for") {
-		span, err := aggregate.ParseWindow(o.duration)
+		span, err := calendar.ParseWindow(o.duration)
 		if err != nil {
 			return fault.Field("--for", "is "+o.duration, "a span such as 30s, 10m or 1h")
 		}

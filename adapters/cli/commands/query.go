@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -126,7 +127,7 @@ func (s *session) addTags(query url.Values) error {
 
 // isTime reports whether --from accepts text.
 func isTime(text string) bool {
-	_, err := aggregate.ParseTimeIn("", text, time.Unix(0, 0), false, aggregate.Zone{})
+	_, err := calendar.ParseTimeIn("", text, time.Unix(0, 0), false, calendar.Zone{})
 	return err == nil
 }
 
@@ -241,7 +242,7 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 // spreadsheetLayout returns the format in which spreadsheets recognize the starts of windows.
 func spreadsheetLayout(window string) string {
 	const day = 24 * time.Hour
-	w, err := aggregate.ParseWindowIn(window, aggregate.Zone{})
+	w, err := calendar.ParseWindowIn(window, calendar.Zone{})
 	if err == nil && w.Width()%day.Microseconds() == 0 {
 		return time.DateOnly
 	}

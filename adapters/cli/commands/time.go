@@ -6,19 +6,19 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // parseTime parses the value of a time flag the way the server parses its parameters.
 func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
 	var now time.Time
-	if aggregate.IsRelativeTime(value) {
+	if calendar.IsRelativeTime(value) {
 		if now, err = s.Now(ctx); err != nil {
 			return 0, err
 		}
 	}
-	return aggregate.ParseTimeIn("--"+flag, value, now, flag == "to", aggregate.NewZone(cmp.Or(s.zone, time.UTC)))
+	return calendar.ParseTimeIn("--"+flag, value, now, flag == "to", calendar.NewZone(cmp.Or(s.zone, time.UTC)))
 }
 
 // applyZone converts a query's from and to from --timezone to UTC, for a route that takes no zone.

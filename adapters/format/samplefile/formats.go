@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -187,7 +187,7 @@ func newPrometheusReader() *lineFormat {
 		one, err := metric.NewObservation(series, value)
 		if len(fields) == 2 && err == nil {
 			var at metric.Timestamp
-			if at, err = aggregate.ParseTime("the time", fields[1], beforeAll, false); err == nil {
+			if at, err = calendar.ParseTime("the time", fields[1], beforeAll, false); err == nil {
 				one, err = metric.NewObservationAt(series, at, value)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
 const (
@@ -323,7 +323,7 @@ func isTime(text string) bool {
 	if len(text) < len("20060102") {
 		return false
 	}
-	at, err := aggregate.ParseTime("", text, beforeAll, false)
+	at, err := calendar.ParseTime("", text, beforeAll, false)
 	if err != nil {
 		_, err = compactMoment(text)
 		return err == nil

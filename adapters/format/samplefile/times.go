@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -302,7 +302,7 @@ func (t *timeParser) readNumber(text string) (metric.Timestamp, bool) {
 
 // readLoose parses Unix timestamps, days, months and years.
 func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) {
-	at, err := aggregate.ParseTime(t.name, text, beforeAll, false)
+	at, err := calendar.ParseTime(t.name, text, beforeAll, false)
 	if err == nil {
 		if len(text) <= len("20060102") && t.zone != time.UTC { // no Unix timestamp is this short
 			local, err := t.local(at.Time(), "")

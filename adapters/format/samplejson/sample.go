@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -199,7 +199,7 @@ func parseTimestamp(text []byte) (metric.Timestamp, error) {
 	if err == nil {
 		return at, nil
 	}
-	if at, ok := aggregate.ParseZonedTime(string(text)); ok {
+	if at, ok := calendar.ParseZonedTime(string(text)); ok {
 		return at, nil
 	}
 	return 0, err

@@ -82,7 +82,7 @@ func boundaries(location *time.Location, from, to int) (times []int64) {
 		if end.IsZero() || end.Year() >= to {
 			return times
 		}
-		if !end.After(at) { // see aggregate.NewZone
+		if !end.After(at) { // see calendar.NewZone
 			end = at.Add(24 * time.Hour)
 		}
 		at, times = end, append(times, end.Unix())

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -31,8 +31,8 @@ const Repeatable = "*"
 // Params are a request's query parameters. All are known, and only repeatable ones occur more than once. There are few,
 // so a linear search is faster than a map.
 type Params struct {
-	Now   time.Time      // the reference for relative times
-	Zone  aggregate.Zone // for windows and for times without an offset
+	Now   time.Time     // the reference for relative times
+	Zone  calendar.Zone // for windows and for times without an offset
 	given []param
 	tags  []metric.Matcher // from tag.<key> and similar parameters
 }
@@ -272,7 +272,7 @@ func (p Params) timestamp(name string) (*metric.Timestamp, error) {
 		strings.ContainsAny(text[:i], ":T") {
 		text = text[:i] + "+" + text[i+1:]
 	}
-	at, err := aggregate.ParseTimeIn(name, text, p.Now, name == "to", p.Zone)
+	at, err := calendar.ParseTimeIn(name, text, p.Now, name == "to", p.Zone)
 	if err != nil {
 		return nil, err
 	}
@@ -280,16 +280,16 @@ func (p Params) timestamp(name string) (*metric.Timestamp, error) {
 }
 
 // TimeRange returns the range that the parameters from and to give; each may be missing.
-func (p Params) TimeRange() (aggregate.TimeRange, error) {
+func (p Params) TimeRange() (calendar.TimeRange, error) {
 	from, err := p.timestamp("from")
 	if err != nil {
-		return aggregate.TimeRange{}, err
+		return calendar.TimeRange{}, err
 	}
 	to, err := p.timestamp("to")
 	if err != nil {
-		return aggregate.TimeRange{}, err
+		return calendar.TimeRange{}, err
 	}
-	return aggregate.NewTimeRange(from, to)
+	return calendar.NewTimeRange(from, to)
 }
 
 // Bool returns a parameter that is true or false. It is false by default.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -15,17 +15,17 @@ import (
 var zones sync.Map
 
 // Zone returns the time zone of a name such as Europe/Rome; field names it in the error.
-func Zone(field, name string) (aggregate.Zone, error) {
+func Zone(field, name string) (calendar.Zone, error) {
 	if known, ok := zones.Load(name); ok {
-		return known.(aggregate.Zone), nil //nolint:forcetypeassert,errcheck // nothing else is stored
+		return known.(calendar.Zone), nil //nolint:forcetypeassert,errcheck // nothing else is stored
 	}
 	location, err := timezone.Load(name)
 	if err != nil || name != path.Clean(name) || name == "Local" {
 		// the local zone would make results depend on the node
-		return aggregate.Zone{}, fault.Field(field, "is "+strconv.Quote(name),
+		return calendar.Zone{}, fault.Field(field, "is "+strconv.Quote(name),
 			"a time zone by its name, such as Europe/Rome, America/New_York or UTC")
 	}
-	zone := aggregate.NewZone(location)
+	zone := calendar.NewZone(location)
 	zones.Store(name, zone)
 	return zone, nil
 }

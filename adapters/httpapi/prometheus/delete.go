@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/deletion"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -74,23 +74,23 @@ func checkDeletionForm(r *http.Request) error {
 }
 
 // deletedRange returns the whole milliseconds from start to end, since PromQL sees no finer times.
-func deletedRange(x *response.Exchange, p params.Params) (aggregate.TimeRange, error) {
+func deletedRange(x *response.Exchange, p params.Params) (calendar.TimeRange, error) {
 	start, err := deletionBound(p, "start", metric.TimestampMin.Time())
 	if err != nil {
-		return aggregate.TimeRange{}, err
+		return calendar.TimeRange{}, err
 	}
 	end, err := deletionBound(p, "end", metric.TimestampMax.Time())
 	if err != nil {
-		return aggregate.TimeRange{}, err
+		return calendar.TimeRange{}, err
 	}
 	from := nearestTimestamp(start.Truncate(time.Millisecond))
 	to := nearestTimestamp(end.Truncate(time.Millisecond).Add(time.Millisecond - time.Microsecond))
 	if from > to {
-		return aggregate.TimeRange{}, fault.Field("end", "is before start", "an end at or after start")
+		return calendar.TimeRange{}, fault.Field("end", "is before start", "an end at or after start")
 	}
 	x.Changes("from", from.String())
 	x.Changes("to", to.String())
-	return aggregate.NewTimeRange(&from, &to)
+	return calendar.NewTimeRange(&from, &to)
 }
 
 // deletionBound is parseBound, but rejects what looks like milliseconds or microseconds. As an end, that would delete

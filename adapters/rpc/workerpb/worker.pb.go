@@ -665,7 +665,7 @@ type Query struct {
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
 	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // if the query has timelines
 	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                            // for each of the only groups, one value for each group_by tag; older nodes ignore it
-	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of aggregate.Window.Frame, if there is one; only with aggregate.DetailRates
+	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of calendar.Window.Frame, if there is one; only with aggregate.DetailRates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
@@ -104,7 +104,7 @@ func (s *Set) readAnnotations(ctx context.Context, wanted annotations, visit fun
 	}
 	from := max(metric.Timestamp(wanted.first)*metric.Millisecond, metric.TimestampMin)
 	to := min(metric.Timestamp(wanted.last+1)*metric.Millisecond-1, metric.TimestampMax)
-	times, err := aggregate.NewTimeRange(&from, &to)
+	times, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -13,15 +14,15 @@ import (
 var errUnknownZone = errors.New("only DuckDB knows the time zone")
 
 // localDays returns the days of a time zone as windows.
-func localDays(zone string) (aggregate.Window, error) {
+func localDays(zone string) (calendar.Window, error) {
 	if !timezone.IsBuiltIn(zone) { // such as europe/rome; a process must not make the node open a file
-		return aggregate.Window{}, errUnknownZone
+		return calendar.Window{}, errUnknownZone
 	}
 	location, err := timezone.Load(zone)
 	if err != nil {
-		return aggregate.Window{}, err
+		return calendar.Window{}, err
 	}
-	return aggregate.ParseWindowIn("1d", aggregate.NewZone(location))
+	return calendar.ParseWindowIn("1d", calendar.NewZone(location))
 }
 
 // lacksLocalDays reports whether an aggregation has failed only because of its calendar windows.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -82,11 +83,11 @@ func specOf(a *wire.Aggregate) (spec aggregate.QuerySpec, err error) {
 	return spec, err
 }
 
-func windowOf(a *wire.Aggregate) (aggregate.Window, error) {
+func windowOf(a *wire.Aggregate) (calendar.Window, error) {
 	if a.DaysIn != "" {
 		return localDays(a.DaysIn)
 	}
-	return aggregate.WindowOf(a.Window)
+	return calendar.WindowOf(a.Window)
 }
 
 // queryOf returns the query for partial aggregates. Its first aggregation is the minimum.
@@ -112,7 +113,7 @@ func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 // partialsBuilder turns the groups of a result into series, reusing the memory of the previous one.
 type partialsBuilder struct {
 	request *wire.Aggregate
-	span    aggregate.TimeRange
+	span    calendar.TimeRange
 	places  []int // of the request's measures among the result's aggregations
 
 	times    []int64

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -191,7 +191,7 @@ func selectorOf(s wire.Select) (selector rawdata.Selector, err error) {
 		return selector, fmt.Errorf("read a table's name: %w", err)
 	}
 	from, to := metric.Timestamp(s.From), metric.Timestamp(s.To)
-	if selector.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+	if selector.Range, err = calendar.NewTimeRange(&from, &to); err != nil {
 		return selector, fmt.Errorf("read a table's range: %w", err)
 	}
 	matchers := make([]metric.Matcher, len(s.Tags))

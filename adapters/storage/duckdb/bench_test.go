@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -248,7 +249,7 @@ func benchQuery(b *testing.B, match []metric.Tag, window string, group []string)
 	}
 	spec := aggregate.QuerySpec{Metric: name, Matchers: matchers, GroupBy: group}
 	if window != "" {
-		if spec.Window, err = aggregate.ParseWindow(window); err != nil {
+		if spec.Window, err = calendar.ParseWindow(window); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -85,7 +86,7 @@ func refills(t *testing.T, now int64, others ...int64) {
 		known bool
 	}{{1, 7, true}, {2, 13, true}, {30, 181, false}} {
 		from := metric.Timestamp(last - c.hours*3_600_000_000)
-		span, err := aggregate.NewTimeRange(&from, nil)
+		span, err := calendar.NewTimeRange(&from, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +139,7 @@ func newTwins(t *testing.T, seed uint64, bytes int64) *twins {
 			t.Fatal(err)
 		}
 		from, to := metric.Timestamp(3_000_000_000), metric.Timestamp(100_000_000_000)
-		middle, err := aggregate.NewTimeRange(&from, &to)
+		middle, err := calendar.NewTimeRange(&from, &to)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,9 +165,9 @@ func newTwins(t *testing.T, seed uint64, bytes int64) *twins {
 	return p
 }
 
-func window(t *testing.T, text string) aggregate.Window {
+func window(t *testing.T, text string) calendar.Window {
 	t.Helper()
-	w, err := aggregate.ParseWindow(text)
+	w, err := calendar.ParseWindow(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,7 +318,7 @@ func (p *twins) remove(t *testing.T) {
 	t.Helper()
 	from := metric.Timestamp(p.random.Int64N(3*24) * 3_600_000_000)
 	to := from + metric.Timestamp(p.random.Int64N(10_000_000_000))
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -77,7 +78,7 @@ func TestTooManyCells(t *testing.T) {
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	fill(t, s, 0, 200, 200_000, 1)
-	window, err := aggregate.ParseWindow("1ms")
+	window, err := calendar.ParseWindow("1ms")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -91,7 +91,7 @@ func (p *pair) compare(from int64) {
 		p.t.Fatalf("digest %x, in memory %x", a, b)
 	}
 	name, _ := metric.New("m0")
-	span, _ := aggregate.NewTimeRange(new(metric.Timestamp(from)), nil)
+	span, _ := calendar.NewTimeRange(new(metric.Timestamp(from)), nil)
 	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: span})
 	if err != nil {
 		p.t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -139,7 +139,7 @@ func TestReplacedSeries(t *testing.T) {
 		c.settle()
 		c.wantSeries(*churnFlag)
 		c.report(fmt.Sprint("round ", round))
-		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 		c.must(err)
 		c.settle()
 		c.must(c.node.Stop())

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -45,7 +45,7 @@ func compactForever(directory string, rewriteFrom int64) error {
 		return err
 	}
 	for index := state.Index + 1; ; index++ {
-		if _, err := s.Delete(ctx, 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
+		if _, err := s.Delete(ctx, 0, outbound.Deletion{Metric: name, Range: calendar.AllTime()}); err != nil {
 			return err
 		}
 		if err := s.Append(ctx, 0, compactedColumns(index)); err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -62,7 +62,7 @@ func TestRemovalFreesFullDisk(t *testing.T) {
 				rules := []metric.CutoffRule{{Pattern: "junk", Before: metric.Timestamp(7 * shardfile.DayMicros)}}
 				err = s.Retain(t.Context(), 0, metric.Cutoffs{Default: metric.TimestampMin, Rules: rules})
 			} else {
-				_, err = s.Delete(t.Context(), 0, outbound.Deletion{Metric: junk, Range: aggregate.AllTime()})
+				_, err = s.Delete(t.Context(), 0, outbound.Deletion{Metric: junk, Range: calendar.AllTime()})
 			}
 			must(t, err)
 			if s.Admit(t.Context(), 1) == nil || len(s.Short()) == 0 || !s.NeedsCut(0) {

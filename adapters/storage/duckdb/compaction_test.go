@@ -13,7 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -118,7 +118,7 @@ func (p *pair) delete(t *testing.T, r *rand.Rand) {
 	scale := []int64{1, 60_000_000, hour}[r.IntN(3)]
 	from := metric.Timestamp((r.Int64N(50) - 25) * scale)
 	to := from + metric.Timestamp(r.Int64N(20)*scale)
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -370,7 +370,7 @@ func TestSpaceIsReclaimed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); err != nil {
+	if _, err := s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: calendar.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 3, Term: 1})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -57,7 +58,7 @@ func windowed(t *testing.T, window string) aggregate.Query {
 	}
 	spec := aggregate.QuerySpec{Metric: name}
 	if window != "" {
-		if spec.Window, err = aggregate.ParseWindow(window); err != nil {
+		if spec.Window, err = calendar.ParseWindow(window); err != nil {
 			t.Fatal(err)
 		}
 	}

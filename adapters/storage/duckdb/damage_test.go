@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -41,9 +42,9 @@ func appendNoise(t *testing.T, s *duckdb.Store, name string, day int64, samples 
 }
 
 // between returns the range from one time up to, but without, another.
-func between(t *testing.T, from, end int64) aggregate.TimeRange {
+func between(t *testing.T, from, end int64) calendar.TimeRange {
 	t.Helper()
-	span, err := aggregate.NewTimeRange(new(metric.Timestamp(from)), new(metric.Timestamp(end-1)))
+	span, err := calendar.NewTimeRange(new(metric.Timestamp(from)), new(metric.Timestamp(end-1)))
 	must(t, err)
 	return span
 }
@@ -54,7 +55,7 @@ const damagedDays, damagedSamples = 7, 200_000
 func readDay(t *testing.T, s *duckdb.Store, day int64) (uint64, error) {
 	t.Helper()
 	from := day * shardfile.DayMicros
-	window, err := aggregate.ParseWindow("7s")
+	window, err := calendar.ParseWindow("7s")
 	must(t, err)
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{
 		Metric: everything(t).Metric(), Range: between(t, from, from+shardfile.HourMicros), Window: window,

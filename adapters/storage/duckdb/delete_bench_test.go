@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -14,8 +14,8 @@ import (
 // BenchmarkDeleteByLabel deletes the series of one tag, which are nine tenths of their metric's, from the files, and
 // flushes. The time for a series must not grow with their number.
 func BenchmarkDeleteByLabel(b *testing.B) {
-	since, _ := aggregate.NewTimeRange(new(metric.Timestamp(2)), nil)
-	for name, span := range map[string]aggregate.TimeRange{"all": aggregate.AllTime(), "newest": since} {
+	since, _ := calendar.NewTimeRange(new(metric.Timestamp(2)), nil)
+	for name, span := range map[string]calendar.TimeRange{"all": calendar.AllTime(), "newest": since} {
 		for _, state := range []string{"active", "ended"} {
 			for _, series := range []int{25_000, 100_000} {
 				b.Run(fmt.Sprint(name, "/", state, "/", series), func(b *testing.B) {
@@ -26,7 +26,7 @@ func BenchmarkDeleteByLabel(b *testing.B) {
 	}
 }
 
-func benchmarkDeleteByLabel(b *testing.B, series int, span aggregate.TimeRange, ended bool) {
+func benchmarkDeleteByLabel(b *testing.B, series int, span calendar.TimeRange, ended bool) {
 	b.Helper()
 	f := &podFleet{B: b, node: newNode(b, duckdb.Options{})}
 	f.open()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -128,7 +129,7 @@ func (f *podFleet) list(spec metric.ListingSpec) func() {
 func (f *podFleet) count(day int64, tags ...metric.Tag) func() {
 	name, err := metric.New("http_requests_7_total")
 	f.must(err)
-	span, err := aggregate.NewTimeRange(new(metric.Timestamp(day*benchDay)), nil)
+	span, err := calendar.NewTimeRange(new(metric.Timestamp(day*benchDay)), nil)
 	f.must(err)
 	matchers, err := metric.NewMatchers(tags)
 	f.must(err)

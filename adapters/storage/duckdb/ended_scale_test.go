@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -97,7 +97,7 @@ func TestEndedSeriesAreLoadedOnlyIfTheySurvive(t *testing.T) {
 	p.append(samplesAt("mem", 50, 20, 30))
 	p.evictAll()
 	from := metric.Timestamp(20)
-	span, err := aggregate.NewTimeRange(&from, nil)
+	span, err := calendar.NewTimeRange(&from, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -188,7 +188,7 @@ func TestEndedIndexFails(t *testing.T) {
 	check("NewestSince", err)
 	check("Append", s.Append(t.Context(), 0, columns(2, 2, 3)))
 	name, _ := s.LargestMetric(0)
-	_, err = s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	_, err = s.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 	check("Delete", err)
 
 	failures.Store(0)

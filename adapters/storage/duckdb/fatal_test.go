@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/session"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -273,7 +273,7 @@ func TestFatalErrorDuringWaitingCommit(t *testing.T) {
 	}
 	fail.Store(true)
 	if _, err := s.Delete(t.Context(), 0,
-		outbound.Deletion{Metric: everything(t).Metric(), Range: aggregate.AllTime()}); err != nil {
+		outbound.Deletion{Metric: everything(t).Metric(), Range: calendar.AllTime()}); err != nil {
 		t.Fatal(err)
 	}
 	s.Cut(0, outbound.AppliedState{Index: 9, Term: 1})

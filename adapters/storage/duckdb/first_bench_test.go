@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -70,7 +71,7 @@ func (d scraped) samplesOf(b *testing.B, s *duckdb.Store, first, metrics int, la
 	b.Helper()
 	to := metric.Timestamp(d.scrapes * scrapeStep)
 	from := max(0, to-metric.Timestamp(last.Microseconds()))
-	span, err := aggregate.NewTimeRange(&from, &to)
+	span, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -146,7 +147,7 @@ func BenchmarkFirst(b *testing.B) {
 				{"one metric by 1m and pod, 1h", func(b *testing.B, i int) int { //nolint:thelper // a query, no helper
 					to := metric.Timestamp(d.scrapes * scrapeStep)
 					from := max(0, to-3600_000_000)
-					span, err := aggregate.NewTimeRange(&from, &to)
+					span, err := calendar.NewTimeRange(&from, &to)
 					if err != nil {
 						b.Fatal(err)
 					}

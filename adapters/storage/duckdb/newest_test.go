@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -96,7 +96,7 @@ func TestNewestZerosKeepTheirSign(t *testing.T) {
 	flush(1)
 	check("flushed")
 	from := metric.Timestamp(20)
-	span, err := aggregate.NewTimeRange(&from, nil)
+	span, err := calendar.NewTimeRange(&from, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

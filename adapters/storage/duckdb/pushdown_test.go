@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -187,7 +187,7 @@ func TestShortPiecesOfChunksAreNotDeferred(t *testing.T) {
 	p.append(minutely(0, 10, func() float64 { return 1 }))
 	p.flush()
 	name, _ := metric.New("m0")
-	span, _ := aggregate.NewTimeRange(new(metric.Timestamp(hour)), new(metric.Timestamp(hour+hour/2-1)))
+	span, _ := calendar.NewTimeRange(new(metric.Timestamp(hour)), new(metric.Timestamp(hour+hour/2-1)))
 	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Range: span})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -66,9 +67,9 @@ func benchMatchers(b *testing.B, hosts ...int) metric.Matchers {
 	return m
 }
 
-func benchWindow(b *testing.B, text string) aggregate.Window {
+func benchWindow(b *testing.B, text string) calendar.Window {
 	b.Helper()
-	w, err := aggregate.ParseWindow(text)
+	w, err := calendar.ParseWindow(text)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func queries(b *testing.B) []request {
 		}
 	}
 	from, to := metric.Timestamp(12*3600_000_000), metric.Timestamp(13*3600_000_000-1)
-	during, err := aggregate.NewTimeRange(&from, &to)
+	during, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
@@ -28,7 +29,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	open(t, s, 0)
 	const second, flushes, ticks = 1_000_000, 5, 30
 	hosts := []string{"a", "b", "c"}
-	runQuery := func(host string, w aggregate.Window, want int) {
+	runQuery := func(host string, w calendar.Window, want int) {
 		t.Helper()
 		name, err := metric.New("m")
 		if err != nil {
@@ -79,7 +80,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 			t.Fatal(err)
 		}
 		runQuery(hosts[n%3], window(t, "1m"), (n+1)*ticks)
-		runQuery(hosts[(n+1)%3], aggregate.Window{}, (n+1)*ticks)
+		runQuery(hosts[(n+1)%3], calendar.Window{}, (n+1)*ticks)
 	}
 	for more := true; more; {
 		var err error
@@ -89,7 +90,7 @@ func TestFlushedSamplesNeedNoStatement(t *testing.T) {
 	}
 	for _, host := range hosts {
 		runQuery(host, window(t, "1m"), flushes*ticks)
-		runQuery(host, aggregate.Window{}, flushes*ticks)
+		runQuery(host, calendar.Window{}, flushes*ticks)
 	}
 }
 

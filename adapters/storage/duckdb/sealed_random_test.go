@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
@@ -167,7 +168,7 @@ func (w *sealingWorld) contentOf(s outbound.Storage) (content []string) {
 
 func (w *sealingWorld) sumsOf(s outbound.Storage, name metric.Metric, width string) string {
 	w.Helper()
-	window, err := aggregate.ParseWindow(width)
+	window, err := calendar.ParseWindow(width)
 	must(w.T, err)
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{
 		Metric: name, Window: window, Range: between(w.T, 0, worldDays*shardfile.DayMicros),

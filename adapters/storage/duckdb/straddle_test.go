@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -56,7 +57,7 @@ func flushBetween(t *testing.T, flushed func(*duckdb.Store)) {
 		flushed(s)
 	}
 	from := metric.Timestamp(5 * minute)
-	since, err := aggregate.NewTimeRange(&from, nil)
+	since, err := calendar.NewTimeRange(&from, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -71,9 +72,9 @@ func TestReplacingIsLeftForTheFile(t *testing.T) {
 	}
 }
 
-func mustRange(t *testing.T, from, to metric.Timestamp) aggregate.TimeRange {
+func mustRange(t *testing.T, from, to metric.Timestamp) calendar.TimeRange {
 	t.Helper()
-	r, err := aggregate.NewTimeRange(&from, &to)
+	r, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +118,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	}
 	table.Remove(second)
 	latest(`m{h="a"}8 80`)
-	all := planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()})
+	all := planRemoval(t, table, outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 	if all.Unsettled() != nil || !all.Existed() {
 		t.Errorf("after a deletion of everything nothing is left to be looked up: %v", all.Unsettled())
 	}
@@ -128,7 +129,7 @@ func TestRemovalNeedsTheFile(t *testing.T) {
 	if _, known := v.Metric(); known || len(v.Tombstones()) != 3 {
 		t.Errorf("after all known=%v with %v", known, v.Tombstones())
 	}
-	if again := planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}); again.Existed() {
+	if again := planRemoval(t, table, outbound.Deletion{Metric: name, Range: calendar.AllTime()}); again.Existed() {
 		t.Error("a metric without samples existed")
 	}
 	mustAppend(t, table, one(`m{h="c"}`, memtable.Point{At: 3, Value: 30}))

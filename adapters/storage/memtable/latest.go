@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -222,7 +223,7 @@ func (n *newestFound) searchBack(
 	}
 	for _, from := range []metric.Timestamp{max(first, n.ended-min(endedSpan, n.ended-metric.TimestampMin)), first} {
 		var err error
-		if spec.Range, err = aggregate.NewTimeRange(&from, &n.ended); err != nil {
+		if spec.Range, err = calendar.NewTimeRange(&from, &n.ended); err != nil {
 			return metric.Sample{}, false, err
 		}
 		q, err := aggregate.NewQuery(spec)

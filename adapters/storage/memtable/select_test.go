@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -217,7 +218,7 @@ func TestSeriesRemovedWhileMatching(t *testing.T) {
 	q, removed := mustQuery(t, aggregate.QuerySpec{Metric: name, Matchers: matchers}), 0
 	v, err := table.View(watched{Context: t.Context(), look: func() {
 		if removed == 0 {
-			table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: aggregate.AllTime()}))
+			table.Remove(planRemoval(t, table, outbound.Deletion{Metric: name, Range: calendar.AllTime()}))
 			removed = table.RemoveEmpty()
 			mustAppend(t, table, one(`cpu{host="2"}`, memtable.Point{At: 1, Value: 1}))
 		}

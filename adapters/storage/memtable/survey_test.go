@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -26,7 +26,7 @@ func TestSurveyPassesLiveSeries(t *testing.T) {
 		if err := table.Append(columns); err != nil {
 			t.Fatal(err)
 		}
-		end, _, err := table.Survey(t.Context(), rawdata.Selector{Metric: name, Range: aggregate.AllTime()}, 100)
+		end, _, err := table.Survey(t.Context(), rawdata.Selector{Metric: name, Range: calendar.AllTime()}, 100)
 		if err != nil || (end > slices.Max(columns.Timestamps)) != passes {
 			t.Errorf("a series every %d µs: the page ends at %d, %v", step, end, err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -87,7 +88,7 @@ func BenchmarkPartials(b *testing.B) {
 			spec := aggregate.QuerySpec{Metric: mustName(b, "cpu")}
 			if text != "" {
 				var err error
-				if spec.Window, err = aggregate.ParseWindow(text); err != nil {
+				if spec.Window, err = calendar.ParseWindow(text); err != nil {
 					b.Fatal(err)
 				}
 			}

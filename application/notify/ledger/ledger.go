@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -103,7 +103,7 @@ func (l *Ledger) DeleteBefore(ctx context.Context, metricName string, before met
 	if err != nil {
 		return err
 	}
-	times, err := aggregate.NewTimeRange(nil, new(before-1))
+	times, err := calendar.NewTimeRange(nil, new(before-1))
 	if err != nil {
 		return err
 	}

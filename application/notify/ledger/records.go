@@ -17,7 +17,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -120,7 +120,7 @@ func (t trailer) selectWords(kind string) (rawdata.Selector, error) {
 	}
 	words := metric.Timestamp((t.length + wordBytes - 1) / wordBytes)
 	selector.Newest, selector.Keys = false, []string{t.series}
-	selector.Range, err = aggregate.NewTimeRange(new(t.version-words), new(t.version-1))
+	selector.Range, err = calendar.NewTimeRange(new(t.version-words), new(t.version-1))
 	return selector, err
 }
 

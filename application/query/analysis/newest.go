@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -128,7 +129,7 @@ func (s *newestSearch) count(
 	ctx context.Context, from, to metric.Timestamp,
 ) (extents []groupExtent, newest metric.Timestamp, err error) {
 	spec := s.QuerySpec
-	if spec.Range, err = aggregate.NewTimeRange(&from, &to); err != nil {
+	if spec.Range, err = calendar.NewTimeRange(&from, &to); err != nil {
 		return nil, 0, err
 	}
 	if spec.Matchers, err = s.pendingMatchers(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -82,7 +83,7 @@ func TestNewestSamplesAreFound(t *testing.T) {
 		req := outbound.NewestRequest{Samples: 1 + r.IntN(5), Now: metric.Timestamp(anyTime())}
 		req.GroupBy = []string{"a", "b"}[:r.IntN(3)]
 		to := metric.Timestamp(anyTime())
-		req.Range, _ = aggregate.NewTimeRange(nil, &to)
+		req.Range, _ = calendar.NewTimeRange(nil, &to)
 		groups := map[string][]int64{}
 		for i, key := range []string{`m{a="1",b="1"}`, `m{a="1",b="2"}`, `m{a="2"}`, `m{b="2"}`} {
 			values := [][]string{{"1", "1"}, {"1", "2"}, {"2", ""}, {"", "2"}}[i]
@@ -119,7 +120,7 @@ func TestTooManySeriesAreNotSearched(t *testing.T) {
 	h := &history{times: map[string][]int64{`m{a="1"}`: {0}}, truncates: true}
 	req := outbound.NewestRequest{Samples: 1}
 	req.Metric, _ = metric.New("m")
-	req.GroupBy, req.Range = []string{"a"}, aggregate.AllTime()
+	req.GroupBy, req.Range = []string{"a"}, calendar.AllTime()
 	if _, err := (&tables{reader: h}).Newest(
 		t.Context(),
 		req,
@@ -140,7 +141,7 @@ func TestNewestSamplesCostNoHistory(t *testing.T) {
 		}
 	}
 	req := outbound.NewestRequest{Samples: 3, Now: 30 * day * stepMin}
-	req.GroupBy, req.Range = []string{"host"}, aggregate.AllTime()
+	req.GroupBy, req.Range = []string{"host"}, calendar.AllTime()
 	for _, p := range h.newest(t, req).Periods {
 		if length := time.Duration(p[1]-p[0]) * time.Microsecond; length > time.Hour {
 			t.Errorf("a period of %v, want minutes", length)

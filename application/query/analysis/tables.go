@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -80,11 +81,11 @@ func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string
 }
 
 func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
-	return t.listFor(t.schema.Allow(ctx), spec, aggregate.AllTime())
+	return t.listFor(t.schema.Allow(ctx), spec, calendar.AllTime())
 }
 
 // listFor is list for a caller that reads only the samples in a range.
-func (t *tables) listFor(ctx context.Context, spec metric.ListingSpec, r aggregate.TimeRange) (inbound.Listed, error) {
+func (t *tables) listFor(ctx context.Context, spec metric.ListingSpec, r calendar.TimeRange) (inbound.Listed, error) {
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return inbound.Listed{}, err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -164,7 +165,7 @@ func (c *Cursor) read(
 
 func (c *Cursor) selectorOf(p part) rawdata.Selector {
 	s := c.selector
-	s.Range, _ = aggregate.NewTimeRange(&p.from, &p.to) // No part is empty.
+	s.Range, _ = calendar.NewTimeRange(&p.from, &p.to) // No part is empty.
 	if p.series != nil {
 		s.Keys = make([]string, len(p.series))
 		for i, e := range p.series {

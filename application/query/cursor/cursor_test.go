@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -107,7 +107,7 @@ func TestPagesHaveEachSampleOnce(t *testing.T) {
 			Samples: rapid.IntRange(1, 200).Draw(r, "samples"), Series: rapid.IntRange(1, 9).Draw(r, "series"),
 			Bytes: rapid.SampledFrom([]int64{500, 2000, 1e6}).Draw(r, "bytes"),
 		}
-		selector := rawdata.Selector{Metric: name, Range: aggregate.AllTime()}
+		selector := rawdata.Selector{Metric: name, Range: calendar.AllTime()}
 		var earlier []string
 		for c := cursor.New(s, reads.Target{}, selector, order); c.More(); {
 			budget := outbound.NewMemoryScope(outbound.NewMemoryScope(nil))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -87,7 +88,7 @@ func (a *attempt) foldAcross(ctx context.Context, q aggregate.Query) (aggregate.
 		times.To = int64(later.Range().To())
 	}
 	selector := rawdata.Selector{Metric: q.Metric(), Matchers: q.Matchers()}
-	selector.Range, _ = aggregate.TimeRangeOf(times) // wider than a valid one
+	selector.Range, _ = calendar.TimeRangeOf(times) // wider than a valid one
 	b := aggregate.NewBuilder(q)
 	err := a.eachSeries(ctx, selector, rawdata.BySeries, q.MemoryBudget(), func(s rawdata.Series) error {
 		return foldSeries(b, s)

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
@@ -70,12 +71,12 @@ var (
 	anyMatchers = rapid.Map(
 		rapid.SampledFrom([][]metric.Tag{nil, nil, {{Key: "h", Value: "a"}}, {{Key: "z", Value: "1"}}}),
 		func(tags []metric.Tag) metric.Matchers { return must(metric.NewMatchers(tags)) })
-	anyRange = rapid.Custom(func(r *rapid.T) aggregate.TimeRange {
+	anyRange = rapid.Custom(func(r *rapid.T) calendar.TimeRange {
 		from, to := rapid.Ptr(anyTime, true).Draw(r, "from"), rapid.Ptr(anyTime, true).Draw(r, "to")
 		if from != nil && to != nil && *from > *to {
 			from, to = to, from
 		}
-		return must(aggregate.NewTimeRange(from, to))
+		return must(calendar.NewTimeRange(from, to))
 	})
 	anySelector = rapid.Custom(func(r *rapid.T) rawdata.Selector {
 		return rawdata.Selector{
@@ -108,7 +109,7 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 	}
 	if window := rapid.SampledFrom([]string{"", "", "7h", "1d", "1w", "1mo"}).Draw(r, "window"); window != "" {
 		zone := time.FixedZone("zone", rapid.SampledFrom([]int{0, 19800}).Draw(r, "zone"))
-		spec.Window = must(aggregate.ParseWindowIn(window, aggregate.NewZone(zone)))
+		spec.Window = must(calendar.ParseWindowIn(window, calendar.NewZone(zone)))
 		request.Fill = rapid.SampledFrom([]aggregate.Fill{aggregate.FillNone, aggregate.FillPrevious}).Draw(r, "fill")
 	}
 	if rapid.Bool().Draw(r, "where") {
@@ -148,7 +149,7 @@ var anySamples = rapid.Custom(func(r *rapid.T) check {
 				if series.IsDeferred() {
 					again := selectors[i]
 					from, to := metric.Timestamp(series.Deferred.First), metric.Timestamp(series.Deferred.Last)
-					again.Keys, again.Range = []string{series.Series.Key()}, must(aggregate.NewTimeRange(&from, &to))
+					again.Keys, again.Range = []string{series.Series.Key()}, must(calendar.NewTimeRange(&from, &to))
 					series = samplesOf(ctx, s, must(rawdata.NewQuery(again)))[0][0]
 				}
 				lines = append(lines, fmt.Sprint(i, textOf(series)))

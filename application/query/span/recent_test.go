@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -59,7 +60,7 @@ func TestFillingFromShardsSparesTheArchive(t *testing.T) {
 	}, 10, 1)
 	w.noLeader = errReached
 	q := must(aggregate.NewQuery(aggregate.QuerySpec{
-		Metric: name, Range: since(13), GroupBy: []string{"h"}, Window: must(aggregate.ParseWindow("1d")),
+		Metric: name, Range: since(13), GroupBy: []string{"h"}, Window: must(calendar.ParseWindow("1d")),
 	}))
 	result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{
 		Query: q, Aggregations: []aggregate.Aggregation{aggregate.Max}, Fill: aggregate.FillPrevious,

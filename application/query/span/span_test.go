@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query/span"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -42,8 +43,8 @@ func daily(t *testing.T, nodes int) *world {
 	return w
 }
 
-func since(day archive.Day) aggregate.TimeRange {
-	return must(aggregate.NewTimeRange(new((firstDay + day).Start()), nil))
+func since(day archive.Day) calendar.TimeRange {
+	return must(calendar.NewTimeRange(new((firstDay + day).Start()), nil))
 }
 
 func samplesSince(day archive.Day) rawdata.Query {

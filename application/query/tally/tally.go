@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
@@ -34,7 +34,7 @@ func AddMarked(ctx context.Context, queries inbound.Queries, counts []*Count) {
 	for _, c := range slices.SortedFunc(slices.Values(counts), bySamples) {
 		var archived optional.Archive
 		whole := c.Selector // with the rest of the records at its end
-		whole.Range, _ = aggregate.NewTimeRange(new(whole.Range.From()), new(whole.Range.To().MillisecondEnd()))
+		whole.Range, _ = calendar.NewTimeRange(new(whole.Range.From()), new(whole.Range.To().MillisecondEnd()))
 		all := queries.Scan(inbound.ScanRequest{Selector: whole})
 		err := inbound.Drain(archived.Allow(ctx), all, func(s *rawdata.Series) {
 			marked := rawdata.CountMarkedIn([]rawdata.Series{*s}, c.Selector.Range)

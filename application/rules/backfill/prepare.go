@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -174,7 +174,7 @@ func (r *run) eachValue(
 	}
 	// Backfills cover only open days, so the archive would only be asked whether a new metric exists.
 	ctx = new(optional.Archive).Allow(ctx)
-	times, err := aggregate.NewTimeRange(&from, &to)
+	times, err := calendar.NewTimeRange(&from, &to)
 	if err != nil {
 		return err
 	}

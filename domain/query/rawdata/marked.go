@@ -3,7 +3,7 @@ package rawdata
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,10 +20,10 @@ type Marked struct {
 func (m *Marked) Samples() int { return m.NonFinite + m.Histograms + m.Records }
 
 // CountMarked counts the marked samples of the series that are not deferred.
-func CountMarked(found []Series) Marked { return CountMarkedIn(found, aggregate.AllTime()) }
+func CountMarked(found []Series) Marked { return CountMarkedIn(found, calendar.AllTime()) }
 
 // CountMarkedIn is CountMarked for the records of a range. The series must include the rest of its last millisecond.
-func CountMarkedIn(found []Series, span aggregate.TimeRange) (m Marked) {
+func CountMarkedIn(found []Series, span calendar.TimeRange) (m Marked) {
 	hasAny := func(c Column) bool {
 		return slices.ContainsFunc(c.values, func(value float64) bool { return !metric.IsFinite(value) })
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -33,7 +34,7 @@ var (
 type Selector struct {
 	Metric   metric.Metric
 	Matchers metric.Matchers
-	Range    aggregate.TimeRange
+	Range    calendar.TimeRange
 	// Newest is set when only the newest sample or payload in Range is needed for each series. The result may still
 	// contain others, as it does from an older node.
 	Newest bool
@@ -144,8 +145,8 @@ func NewQuery(selectors ...Selector) (Query, error) {
 		if selectors[i].Metric.IsZero() {
 			return Query{}, fault.Field("metric", "is missing", "a metric name")
 		}
-		if selectors[i].Range == (aggregate.TimeRange{}) {
-			selectors[i].Range = aggregate.AllTime()
+		if selectors[i].Range == (calendar.TimeRange{}) {
+			selectors[i].Range = calendar.AllTime()
 		}
 	}
 	return Query{selectors: selectors}, nil

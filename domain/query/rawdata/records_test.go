@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -143,7 +143,7 @@ func TestMarkedRecordsCountAtTheirTime(t *testing.T) {
 	s.put(1500, metric.NaN)
 	f := func(from, to metric.Timestamp, want rawdata.Marked) {
 		t.Helper()
-		span, _ := aggregate.NewTimeRange(&from, &to)
+		span, _ := calendar.NewTimeRange(&from, &to)
 		if got := rawdata.CountMarkedIn([]rawdata.Series{{Columns: s.columns(9)}}, span); got != want {
 			t.Errorf("%d to %d: %+v, want %+v", from, to, got, want)
 		}

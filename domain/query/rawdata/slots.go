@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -123,7 +123,7 @@ func slotQuery(slots []Slot) (Query, error) {
 		first = min(first, s.From)
 		last = max(last, s.From)
 	}
-	span, errRange := aggregate.NewTimeRange(&first, new(last+tailOffset))
+	span, errRange := calendar.NewTimeRange(&first, new(last+tailOffset))
 	keys := map[metric.Metric][]string{}
 	for _, s := range firstOfEachSeries(slots) {
 		keys[s.Metric] = append(keys[s.Metric], s.Key)

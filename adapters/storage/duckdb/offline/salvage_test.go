@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -137,7 +138,7 @@ func expectSamples(t *testing.T, path string, want int64) {
 		}))
 		name, err := metric.New("cpu")
 		must(t, err)
-		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Range: aggregate.AllTime()})
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Range: calendar.AllTime()})
 		must(t, err)
 		table, err := s.Partials(t.Context(), []shard.ID{0}, q)
 		must(t, err)

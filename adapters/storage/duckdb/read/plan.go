@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
@@ -158,7 +159,7 @@ func chooseRollup(q aggregate.Query, selections []selection) (t table, width int
 }
 
 // bucketsFitWindows reports whether each rollup bucket that selections need lies within one window.
-func bucketsFitWindows(w aggregate.Window, width int64, selections []selection) bool {
+func bucketsFitWindows(w calendar.Window, width int64, selections []selection) bool {
 	for _, p := range selections {
 		for _, s := range p.spans {
 			inside := s.Intersect(p.extent.All)

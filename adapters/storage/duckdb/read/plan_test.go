@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -34,7 +35,7 @@ func TestChooseRollup(t *testing.T) {
 	} {
 		spec := aggregate.QuerySpec{Metric: name}
 		if c.window != "" {
-			if spec.Window, err = aggregate.ParseWindow(c.window); err != nil {
+			if spec.Window, err = calendar.ParseWindow(c.window); err != nil {
 				t.Fatal(err)
 			}
 		}

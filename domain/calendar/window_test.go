@@ -1,4 +1,4 @@
-package aggregate_test
+package calendar_test
 
 import (
 	"testing"
@@ -6,13 +6,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-func mustWindow(t interface{ Fatalf(string, ...any) }, text string) aggregate.Window {
-	w, err := aggregate.ParseWindow(text)
+func mustWindow(t interface{ Fatalf(string, ...any) }, text string) calendar.Window {
+	w, err := calendar.ParseWindow(text)
 	if err != nil {
 		t.Fatalf("ParseWindow(%q): %v", text, err)
 	}
@@ -32,11 +32,11 @@ func TestParseWindow(t *testing.T) {
 		"1ms": time.Millisecond, "30s": 30 * time.Second, "5m": 5 * time.Minute, "1h": time.Hour,
 		"1d": 24 * time.Hour, "1w": 7 * 24 * time.Hour, "90m": 90 * time.Minute, "36525d": 36525 * 24 * time.Hour,
 	} {
-		w, err := aggregate.ParseWindow(text)
+		w, err := calendar.ParseWindow(text)
 		if err != nil || w.Width() != want.Microseconds() || w.String() != text || w.IsZero() {
 			t.Errorf("ParseWindow(%q)=%d µs %q, %v, want %v", text, w.Width(), w, err, want)
 		}
-		same, err := aggregate.WindowOf(w.Width())
+		same, err := calendar.WindowOf(w.Width())
 		if err != nil || same.Width() != w.Width() {
 			t.Errorf("WindowOf(%d)=%d, %v", w.Width(), same.Width(), err)
 		}
@@ -45,12 +45,12 @@ func TestParseWindow(t *testing.T) {
 		"", "h", "1", "0s", "-5m", "+5m", "1.5h", "1h30m", "1y", "1 h", "1H", "36526d", "5218w", "9223372036854775807s",
 		"99999999999999999999s", "ms", "1µs",
 	} {
-		if w, err := aggregate.ParseWindow(text); fault.KindOf(err) != fault.Invalid {
+		if w, err := calendar.ParseWindow(text); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("ParseWindow(%q)=%v, %v, want Invalid", text, w, err)
 		}
 	}
 	for _, width := range []int64{-1, 36525*86400*1_000_000 + 1, 1<<63 - 1} {
-		if _, err := aggregate.WindowOf(width); fault.KindOf(err) != fault.Invalid {
+		if _, err := calendar.WindowOf(width); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("WindowOf(%d): %v, want Invalid", width, err)
 		}
 	}
@@ -75,14 +75,14 @@ func TestWindowStart(t *testing.T) {
 			t.Errorf("%s window of %s is [%s, %s), want [%s, %s)", c.window, c.at, start, w.End(start), c.start, c.end)
 		}
 	}
-	if start := (aggregate.Window{}).Start(5); start != 0 {
+	if start := (calendar.Window{}).Start(5); start != 0 {
 		t.Errorf("start without windows is %d, want 0", start)
 	}
 }
 
 func TestWindowsTileTime(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		w, err := aggregate.WindowOf(rapid.Int64Range(1, 36525*86400*1_000_000).Draw(r, "width"))
+		w, err := calendar.WindowOf(rapid.Int64Range(1, 36525*86400*1_000_000).Draw(r, "width"))
 		if err != nil {
 			r.Fatalf("WindowOf: %v", err)
 		}
@@ -98,12 +98,12 @@ func TestWindowsTileTime(t *testing.T) {
 }
 
 // zoneOf returns the zone of a name.
-func zoneOf(t interface{ Fatalf(string, ...any) }, name string) aggregate.Zone {
+func zoneOf(t interface{ Fatalf(string, ...any) }, name string) calendar.Zone {
 	location, err := time.LoadLocation(name)
 	if err != nil {
 		t.Fatalf("LoadLocation: %v", err)
 	}
-	return aggregate.NewZone(location)
+	return calendar.NewZone(location)
 }
 
 func TestCalendarWindows(t *testing.T) {
@@ -125,7 +125,7 @@ func TestCalendarWindows(t *testing.T) {
 		{"Pacific/Apia", "1d", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},
 		{"Asia/Kolkata", "1d", "2024-08-01T12:00:00Z", "2024-07-31T18:30:00Z", "2024-08-01T18:30:00Z"},
 	} {
-		w, err := aggregate.ParseWindowIn(c.window, zoneOf(t, c.zone))
+		w, err := calendar.ParseWindowIn(c.window, zoneOf(t, c.zone))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,7 +136,7 @@ func TestCalendarWindows(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"0mo", "1201mo", "101y", "1month", "-1y", "y", "1x"} {
-		if w, err := aggregate.ParseWindowIn(text, aggregate.Zone{}); fault.KindOf(err) != fault.Invalid {
+		if w, err := calendar.ParseWindowIn(text, calendar.Zone{}); fault.KindOf(err) != fault.Invalid {
 			t.Errorf("ParseWindowIn(%q)=%v, %v, want Invalid", text, w, err)
 		}
 	}
@@ -144,7 +144,7 @@ func TestCalendarWindows(t *testing.T) {
 
 // TestCalendarWindowsTileTime draws instants, most of them near clock changes.
 func TestCalendarWindowsTileTime(t *testing.T) {
-	var zones []aggregate.Zone
+	var zones []calendar.Zone
 	for _, name := range []string{
 		"Europe/Rome", "America/Havana", "Africa/Cairo", "Pacific/Apia", "Australia/Lord_Howe", "Africa/Casablanca",
 		"America/Scoresbysund",
@@ -153,7 +153,7 @@ func TestCalendarWindowsTileTime(t *testing.T) {
 	}
 	rapid.Check(t, func(r *rapid.T) {
 		zone := rapid.SampledFrom(zones).Draw(r, "zone")
-		w, err := aggregate.ParseWindowIn(rapid.SampledFrom([]string{"2h", "6h", "1d", "3d", "1w", "1mo", "5mo", "1y"}).
+		w, err := calendar.ParseWindowIn(rapid.SampledFrom([]string{"2h", "6h", "1d", "3d", "1w", "1mo", "5mo", "1y"}).
 			Draw(r, "window"), zone)
 		if err != nil {
 			r.Fatalf("ParseWindowIn: %v", err)

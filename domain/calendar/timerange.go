@@ -1,4 +1,6 @@
-package aggregate
+// Package calendar parses the times that people type, and divides time into ranges and windows, in UTC or in a time
+// zone.
+package calendar
 
 import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -30,6 +32,11 @@ func TimeRangeOf(times metric.Interval) (TimeRange, error) {
 		return TimeRange{}, fault.Field("from", "is after to", "from at or before to")
 	}
 	return TimeRange{times: times, given: true}, nil
+}
+
+// Between returns the range from first to last, for callers that know it not to be empty.
+func Between(first, last metric.Timestamp) TimeRange {
+	return TimeRange{times: metric.Between(first, last), given: true}
 }
 
 // AllTime returns the range that is open at both ends.

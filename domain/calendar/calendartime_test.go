@@ -1,4 +1,4 @@
-package aggregate_test
+package calendar_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
 func locationNamed(t *testing.T, name string) *time.Location {
@@ -34,15 +34,15 @@ func TestCalendarTimes(t *testing.T) {
 	ends := func(text, from, to string) {
 		t.Helper()
 		for i, want := range []string{from, to} {
-			got, err := aggregate.ParseTimeIn("from", text, now, i == 1, aggregate.NewZone(location))
+			got, err := calendar.ParseTimeIn("from", text, now, i == 1, calendar.NewZone(location))
 			if shown := got.Time().In(location).Format(time.RFC3339Nano); err != nil || shown != want {
 				t.Errorf("%q at %s is %s %v, want %s", text, now, shown, err, want)
 			}
 		}
-		if !aggregate.IsRelativeTime(text) {
+		if !calendar.IsRelativeTime(text) {
 			t.Errorf("%q is not relative", text)
 		}
-		if got, err := aggregate.ParseTime("time", text, now, false); err == nil && text != "now-1d" {
+		if got, err := calendar.ParseTime("time", text, now, false); err == nil && text != "now-1d" {
 			t.Errorf("%q is %s in a file, want it rejected", text, got)
 		}
 	}
@@ -87,7 +87,7 @@ func TestInvalidCalendarTimes(t *testing.T) {
 		"tomorrow", "today/d", "now/", "/d", "now/2d", "now/ms", "now/fy", "now/d/d", "now/d-1h", "now+1d/d", "-d/d",
 		"1mo", "-0h", "-101y", "-1201mo", "-999999999w/d", "-99999999999999999999mo",
 	} {
-		at, err := aggregate.ParseTimeIn("to", text, momentNow, true, aggregate.Zone{})
+		at, err := calendar.ParseTimeIn("to", text, momentNow, true, calendar.Zone{})
 		if err == nil || !strings.Contains(err.Error(), "today, yesterday, -1mo or now-1M/M") {
 			t.Errorf("%q is %s %v, want an error with the forms", text, at, err)
 		}
@@ -111,7 +111,7 @@ func TestRoundingsAreWholePeriods(t *testing.T) {
 		"Asia/Kathmandu",
 	} {
 		location := locationNamed(t, name)
-		zone := aggregate.NewZone(location)
+		zone := calendar.NewZone(location)
 		rapid.Check(t, func(r *rapid.T) {
 			now := time.Unix(rapid.Int64Range(1.6e9, 2e9).Draw(r, "now"), 0).In(location)
 			if change, _ := now.ZoneBounds(); change.Year() > 2000 && rapid.Bool().Draw(r, "near a change") {
@@ -120,8 +120,8 @@ func TestRoundingsAreWholePeriods(t *testing.T) {
 			unit := rapid.SampledFrom([]string{"d", "w", "M", "Q", "y"}).Draw(r, "unit")
 			back := rapid.IntRange(0, 13).Draw(r, "back")
 			text := fmt.Sprintf("now-%d%s/%s", back, unit, unit)
-			from, errFrom := aggregate.ParseTimeIn("from", text, now, false, zone)
-			to, errTo := aggregate.ParseTimeIn("to", text, now, true, zone)
+			from, errFrom := calendar.ParseTimeIn("from", text, now, false, zone)
+			to, errTo := calendar.ParseTimeIn("to", text, now, true, zone)
 			var got [4]int
 			for i, at := range []time.Time{(from - 1).Time(), from.Time(), to.Time(), (to + 1).Time()} {
 				got[i] = numbers[unit](at.In(location)) - numbers[unit](now) + back

@@ -1,4 +1,4 @@
-package aggregate
+package calendar
 
 import (
 	"regexp"
@@ -35,7 +35,7 @@ func parseCalendarTime(text string, now int64, latest bool, zone Zone) (at int64
 	if !rounds && step.months == 0 { // a plain duration, in which every day has 24 hours
 		return 0, false
 	}
-	if count*step.months > monthsMax || count > windowWidthMax/max(step.span, 1) {
+	if count*step.months > monthsMax || count > WindowWidthMax/max(step.span, 1) {
 		return 0, false
 	}
 

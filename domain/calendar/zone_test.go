@@ -1,10 +1,10 @@
-package aggregate_test
+package calendar_test
 
 import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -16,7 +16,7 @@ func TestZonesFollowTheirRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		zone := aggregate.NewZone(location)
+		zone := calendar.NewZone(location)
 		for at := time.Date(1970, 1, 1, 0, 0, 0, 0, location); at.Year() < 2200; at = at.AddDate(0, 0, 11) {
 			got := zone.Time(metric.Timestamp(at.UnixMicro())).Format(time.RFC3339)
 			if want := at.Format(time.RFC3339); got != want {

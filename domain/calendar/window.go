@@ -1,4 +1,4 @@
-package aggregate
+package calendar
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ const (
 	// windowOrigin is Monday 1970-01-05: windows that divide a day start at the same instants as if
 	// counted from the epoch, and weeks start on Monday.
 	windowOrigin = 4 * microsPerDay
-	// windowWidthMax keeps the arithmetic of window starts inside int64.
-	windowWidthMax = 36525 * microsPerDay
+	// WindowWidthMax keeps the arithmetic of window starts inside int64.
+	WindowWidthMax = 36525 * microsPerDay
 )
 
 var windowUnits = []struct {
@@ -58,17 +58,17 @@ func (w Window) Frame() (inside metric.Interval, isFramed bool) {
 	return *w.frame, true
 }
 
-// framedBounds is bounds for a framed window.
+// framedBounds is Bounds for a framed window.
 func (w Window) framedBounds(t metric.Timestamp) (start, end metric.Timestamp) {
 	first, last := w.frame.First(), w.frame.Last()
 	switch {
 	case t < first:
 		return metric.TimestampMin, first
 	case t > last:
-		return last + 1, never
+		return last + 1, metric.TimestampMax + 1
 	}
 	w.frame = nil
-	start, end = w.bounds(t)
+	start, end = w.Bounds(t)
 	return max(start, first), min(end, last+1)
 }
 
@@ -83,7 +83,7 @@ func ParseWindow(text string) (Window, error) {
 		if err != nil || digits[0] == '+' {
 			continue
 		}
-		if n < 1 || n > windowWidthMax/unit.micros {
+		if n < 1 || n > WindowWidthMax/unit.micros {
 			break
 		}
 		return Window{width: n * unit.micros, text: text}, nil
@@ -112,7 +112,7 @@ func ParseWindowIn(text string, zone Zone) (Window, error) {
 	for _, unit := range calendarUnits {
 		digits, ok := strings.CutSuffix(text, unit.suffix)
 		if n, err := strconv.ParseUint(digits, 10, 16); ok && err == nil && n > 0 && int64(n)*unit.months <= monthsMax {
-			w, err := CalendarWindow(0, int64(n)*unit.months, zone.shifts)
+			w, err := LocalWindow(0, int64(n)*unit.months, zone.shifts)
 			w.text = text
 			return w, err
 		}
@@ -124,17 +124,17 @@ func ParseWindowIn(text string, zone Zone) (Window, error) {
 	if len(zone.shifts) == 0 || w.width < localWidthMin || w.width%microsPerSecond != 0 {
 		return w, nil
 	}
-	local, err := CalendarWindow(w.width, 0, zone.shifts)
+	local, err := LocalWindow(w.width, 0, zone.shifts)
 	local.text = text
 	return local, err
 }
 
-// CalendarWindow returns windows of span microseconds of local time, or of the given number of months, for adapters
+// LocalWindow returns windows of span microseconds of local time, or of the given number of months, for adapters
 // that carry them as numbers. shifts are the zone's transitions in ascending order; the window retains them.
-func CalendarWindow(span, months int64, shifts []Shift) (Window, error) {
+func LocalWindow(span, months int64, shifts []Shift) (Window, error) {
 	sorted := slices.IsSortedFunc(shifts, func(a, b Shift) int { return cmp.Compare(a.At, b.At) })
 	inside := !slices.ContainsFunc(shifts, func(s Shift) bool { return max(s.Offset, -s.Offset) > offsetMax })
-	if (span == 0) == (months == 0) || span < 0 || span > windowWidthMax || span%microsPerSecond != 0 || months < 0 ||
+	if (span == 0) == (months == 0) || span < 0 || span > WindowWidthMax || span%microsPerSecond != 0 || months < 0 ||
 		months > monthsMax || !sorted || !inside || len(shifts) > ShiftsMax {
 		return Window{}, fault.Field("window", "has a calendar out of bounds", calendarForm)
 	}
@@ -142,7 +142,7 @@ func CalendarWindow(span, months int64, shifts []Shift) (Window, error) {
 	return Window{width: usual, calendar: &calendar{span: span, months: months, zone: Zone{shifts: shifts}}}, nil
 }
 
-// Calendar returns the arguments of CalendarWindow. The last result is false for fixed-width windows.
+// Calendar returns the arguments of LocalWindow. The last result is false for fixed-width windows.
 func (w Window) Calendar() (span, months int64, shifts []Shift, is bool) {
 	if w.calendar == nil {
 		return 0, 0, nil, false
@@ -152,7 +152,7 @@ func (w Window) Calendar() (span, months int64, shifts []Shift, is bool) {
 
 // WindowOf returns a window of width microseconds, for adapters that carry one as a number; 0 is none.
 func WindowOf(width int64) (Window, error) {
-	if width < 0 || width > windowWidthMax {
+	if width < 0 || width > WindowWidthMax {
 		return Window{}, fault.Field("window", "is "+strconv.FormatInt(width, 10)+" µs", windowForm)
 	}
 	return Window{width: width}, nil
@@ -173,8 +173,8 @@ func (w Window) IsAligned(width int64, from, to metric.Timestamp) bool {
 	return w.width%width == 0
 }
 
-// count returns the number of buckets from the one that starts at first to the one that starts at last, capped at most.
-func (w Window) count(first, last metric.Timestamp, most int) int {
+// Count returns the number of buckets from the one that starts at first to the one that starts at last, capped at most.
+func (w Window) Count(first, last metric.Timestamp, most int) int {
 	if w.calendar == nil {
 		return int(min(int64(last-first)/w.width+1, int64(most)))
 	}
@@ -221,8 +221,8 @@ func (w Window) End(start metric.Timestamp) metric.Timestamp {
 	return start + metric.Timestamp(w.width)
 }
 
-// bounds returns the start and the exclusive end of the bucket that contains t. Without windowing they span all time.
-func (w Window) bounds(t metric.Timestamp) (start, end metric.Timestamp) {
+// Bounds returns the start and the exclusive end of the bucket that contains t. Without windowing they span all time.
+func (w Window) Bounds(t metric.Timestamp) (start, end metric.Timestamp) {
 	if w.frame != nil {
 		return w.framedBounds(t)
 	}

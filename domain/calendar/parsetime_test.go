@@ -1,4 +1,4 @@
-package aggregate_test
+package calendar_test
 
 import (
 	"math"
@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,7 +20,7 @@ func TestParseTime(t *testing.T) {
 	ends := func(text, from, to string) {
 		t.Helper()
 		for i, want := range []string{from, to} {
-			at, err := aggregate.ParseTime("from", text, momentNow, i == 1)
+			at, err := calendar.ParseTime("from", text, momentNow, i == 1)
 			if err != nil || at.String() != want {
 				t.Errorf("%q: %s %v, want %s", text, at, err, want)
 			}
@@ -63,7 +63,7 @@ func TestParseTime(t *testing.T) {
 func TestParseTimeRejectsInvalidInput(t *testing.T) {
 	f := func(text, expected string) {
 		t.Helper()
-		at, err := aggregate.ParseTime("from", text, momentNow, false)
+		at, err := calendar.ParseTime("from", text, momentNow, false)
 		if err == nil || !strings.Contains(err.Error(), "from: is "+strconv.Quote(text)+"; expected "+expected) {
 			t.Errorf("%q: %s %v, want that %s was expected", text, at, err, expected)
 		}
@@ -119,7 +119,7 @@ func TestParseTimeRoundTrip(t *testing.T) {
 			}{func(t metric.Timestamp) string { return strconv.FormatInt(int64(t)*1000+999, 10) }, 1}
 		}
 		for name, form := range forms {
-			got, err := aggregate.ParseTime("from", form.write(at), momentNow, false)
+			got, err := calendar.ParseTime("from", form.write(at), momentNow, false)
 			if couldBeDate(form.write(at)) {
 				if err == nil {
 					r.Fatalf("%s %s is %s, want it rejected", name, form.write(at), got)
@@ -129,7 +129,7 @@ func TestParseTimeRoundTrip(t *testing.T) {
 			if want := at - at%form.unit; err != nil || got != want {
 				r.Fatalf("%s %s is %s %v, want %s", name, form.write(at), got, err, want)
 			}
-			if later, err := aggregate.ParseTime("to", form.write(next), momentNow, true); err == nil && later < got {
+			if later, err := calendar.ParseTime("to", form.write(next), momentNow, true); err == nil && later < got {
 				r.Fatalf("%s %s is %s, before %s, which is %s", name, form.write(next), later, form.write(at), got)
 			}
 		}
@@ -151,7 +151,7 @@ func TestEpochSecondsCompatibility(t *testing.T) {
 		if err != nil {
 			r.Fatal(err)
 		}
-		got, err := aggregate.ParseTime("from", text, momentNow, false)
+		got, err := calendar.ParseTime("from", text, momentNow, false)
 		if want := metric.Timestamp(math.Round(seconds * 1e6)); err != nil || got != want {
 			r.Fatalf("%s is %s %v, want %s", text, got, err, want)
 		}
@@ -168,8 +168,8 @@ func FuzzParseTime(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		from, err := aggregate.ParseTime("from", text, momentNow, false)
-		to, errTo := aggregate.ParseTime("from", text, momentNow, true)
+		from, err := calendar.ParseTime("from", text, momentNow, false)
+		to, errTo := calendar.ParseTime("from", text, momentNow, true)
 		if (err == nil) != (errTo == nil) || from > to {
 			t.Fatalf("%q is from %s %v to %s %v", text, from, err, to, errTo)
 		}
@@ -183,7 +183,7 @@ func FuzzParseTime(f *testing.F) {
 			return
 		}
 		for one := range strings.SplitSeq(candidates, " or ") {
-			if _, err := aggregate.ParseTime("from", one, momentNow, false); err != nil {
+			if _, err := calendar.ParseTime("from", one, momentNow, false); err != nil {
 				t.Fatalf("%q could be %q, which is rejected: %v", text, one, err)
 			}
 		}
@@ -194,7 +194,7 @@ func BenchmarkParseTime(b *testing.B) {
 	for _, text := range []string{"2025-11-27T10:30:00Z", "2025-11-27 10:30:00", "1764239400", "2025-11-27"} {
 		b.Run(text, func(b *testing.B) {
 			for b.Loop() {
-				if _, err := aggregate.ParseTime("from", text, momentNow, false); err != nil {
+				if _, err := calendar.ParseTime("from", text, momentNow, false); err != nil {
 					b.Fatal(err)
 				}
 			}
