@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // BenchmarkAppendResponse encodes 28 hours of 100 hosts, and 3 of 1,000.
@@ -70,11 +71,7 @@ func byHostAndHour(tb testing.TB) aggregate.Query {
 // resultOf computes the result of a single-round query.
 func resultOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggregate.Result {
 	tb.Helper()
-	search := aggregate.NewSearch(query)
-	if err := search.Take(t); err != nil {
-		tb.Fatal(err)
-	}
-	response, err := search.Result()
+	response, err := tables.Compute(query, func(aggregate.Query) (aggregate.Table, error) { return t, nil })
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 func reply(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
@@ -114,23 +115,9 @@ func TestGoldenLatest(t *testing.T) {
 // aggregateOver returns a fake Aggregate over the given samples, which must be in order within each series.
 func aggregateOver(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
 	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-		search := aggregate.NewSearch(req.Request)
-		for {
-			q, more, err := search.Next()
-			if err != nil {
-				return aggregate.Result{}, err
-			}
-			if !more {
-				return search.Result()
-			}
-			table, err := tableOf(q, samples)
-			if err == nil {
-				err = search.Take(table)
-			}
-			if err != nil {
-				return aggregate.Result{}, err
-			}
-		}
+		return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+			return tableOf(q, samples)
+		})
 	}
 }
 

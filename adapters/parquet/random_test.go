@@ -22,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 var (
@@ -294,20 +295,7 @@ func (w *world) request() aggregate.Request {
 
 // search returns the values of a request by group, window and aggregation, or the code of its error.
 func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table, error)) (map[string]float64, string) {
-	s := aggregate.NewSearch(r)
-	for {
-		q, more, err := s.Next()
-		if err == nil && !more {
-			break
-		}
-		if err == nil {
-			err = s.Take(must(partials(q)))
-		}
-		if err != nil {
-			return nil, fault.From(err).Code()
-		}
-	}
-	result, err := s.Result()
+	result, err := tables.Compute(r, func(q aggregate.Query) (aggregate.Table, error) { return must(partials(q)), nil })
 	if err != nil {
 		return nil, fault.From(err).Code()
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 var (
@@ -209,24 +210,14 @@ func count(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result,
 	case q.Metric().String() == "gone" || q.Matchers().IsZero():
 		return aggregate.Result{}, errNotFound
 	}
-	search := aggregate.NewSearch(req.Request)
-	q, _, err := search.Next()
-	if err != nil {
-		return aggregate.Result{}, err
-	}
-	b := aggregate.NewBuilder(q)
-	b.MarkKnown()
-	fold, err := b.FoldTags(metric.Tags{})
-	if err == nil {
-		err = errors.Join(fold.Add(q.Range().To(), 1), search.Take(b.Table()))
-	}
-	if err == nil {
-		_, _, err = search.Next()
-	}
-	if err != nil {
-		return aggregate.Result{}, err
-	}
-	return search.Result()
+	return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+		b := aggregate.NewBuilder(q)
+		fold, err := b.FoldTags(metric.Tags{})
+		if err == nil {
+			err = fold.Add(q.Range().To(), 1)
+		}
+		return b.Table(), err
+	})
 }
 
 func TestPreviewCounts(t *testing.T) {

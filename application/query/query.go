@@ -1,6 +1,6 @@
 // Package query serves queries: the newest sample of a metric, aggregations over its samples, and listings of series.
 //
-// Service is the use case that clients call. For an aggregation it runs an aggregate.Search: each round needs one table
+// Service is the use case that clients call. For an aggregation it calls aggregate.Compute: each round needs one table
 // of partial results, which the service reads from all shards of the metric through outbound.Reader. Behind that
 // interface, package route sends the query to the nodes that hold the shards, and Local serves it from the replicas on
 // this node. Local first waits until the replicas are as fresh as the query requires.
@@ -131,61 +131,48 @@ func (s *Service) compute(
 			return aggregate.Result{}, errCalendar
 		}
 	}
-	search := aggregate.NewSearch(query)
-	err := s.search(ctx, search, memory, req.Requirement)
-	if aggregate.IsUnknownDetail(err) {
-		if query.IsTimeWeighted() {
-			return aggregate.Result{}, errOlderNode.WithCause(err)
-		}
-		query.WithoutRates = true
-		search = aggregate.NewSearch(query)
-		memory.settle(0)
-		err = s.search(ctx, search, memory, req.Requirement)
+	tables := &shardTables{ctx: ctx, service: s, need: req.Requirement, memory: memory}
+	result, err := aggregate.Compute(query, tables)
+	if !aggregate.IsUnknownDetail(err) {
+		return result, err
 	}
-	if err != nil {
-		return aggregate.Result{}, err
+	if query.IsTimeWeighted() {
+		return aggregate.Result{}, errOlderNode.WithCause(err)
 	}
-	if !search.Known() {
-		return aggregate.Result{}, fault.Newf(fault.NotFound, "metric_not_found",
-			"metric %q has no series; check the name, or record a sample of it first", req.Query.Metric())
-	}
-	result, err := search.Result()
-	if query.WithoutRates {
-		result.Warnings = append(result.Warnings, warningOlderNode)
-	}
+	query.WithoutRates = true
+	result, err = aggregate.Compute(query, tables)
+	result.Warnings = append(result.Warnings, warningOlderNode)
 	return result, err
 }
 
-// search runs the rounds of a search. It stops after the first if the metric has no series.
-func (s *Service) search(
-	ctx context.Context, search *aggregate.Search, memory *reservation, need consistency.Requirement,
-) error {
-	for {
-		if err := ctx.Err(); err != nil { // processing the last table may have taken long
-			return err
-		}
-		q, more, err := search.Next()
-		if err != nil || !more {
-			return err
-		}
-		table, err := read(ctx, s, need, reads.Partials{Query: q})
-		isOverLimit := cursor.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable
-		if (cursor.IsTooLarge(err) && search.Reduce()) || (isOverLimit && search.Skip()) {
-			memory.settle(search.Bytes())
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if err := search.Take(table); err != nil {
-			return err
-		}
-		if !search.Known() {
-			return nil
-		}
-		memory.settle(search.Bytes())
-	}
+// shardTables implements aggregate.Tables for one request.
+type shardTables struct {
+	ctx     context.Context //nolint:containedctx // lives for one request, and the domain has no contexts
+	service *Service
+	need    consistency.Requirement
+	memory  *reservation
+	isKnown bool // the metric had series in the first round
 }
+
+func (t *shardTables) Read(q aggregate.Query) (aggregate.Table, error) {
+	if err := t.ctx.Err(); err != nil { // processing the last table may have taken long
+		return aggregate.Table{}, err
+	}
+	table, err := read(t.ctx, t.service, t.need, reads.Partials{Query: q})
+	if err != nil {
+		return aggregate.Table{}, err
+	}
+	if !t.isKnown && !table.SeriesKnown {
+		return aggregate.Table{}, fault.Newf(fault.NotFound, "metric_not_found",
+			"metric %q has no series; check the name, or record a sample of it first", q.Metric())
+	}
+	t.isKnown = true
+	return table, t.ctx.Err()
+}
+
+func (*shardTables) IsTooLarge(err error) bool { return cursor.IsTooLarge(err) }
+
+func (t *shardTables) Settle(bytes int64) { t.memory.settle(bytes) }
 
 // Samples implements inbound.Queries, with the same errors as Aggregate.
 func (s *Service) Samples(

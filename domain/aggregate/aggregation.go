@@ -65,7 +65,7 @@ type aggregation struct {
 
 // aggregations lists all aggregations without parameters, in the order in which errors, the command line, openapi.yaml
 // and the console list them. To add one, append a line here and add a file with its functions and, if it needs one, its
-// Measure with a new Detail, as spread.go does for stddev. The naive reference implementations in search_test.go,
+// Measure with a new Detail, as spread.go does for stddev. The naive reference implementations in compute_test.go,
 // tests/contract and tests/e2e need it too, or that in tests/support/overtime if it depends on time.
 var aggregations = [...]aggregation{
 	// The first five are in evaluate.

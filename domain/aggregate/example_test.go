@@ -5,10 +5,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
-// A search requests one table in each round. Here the table is built from the samples of one series.
-func ExampleSearch() {
+// Compute reads one table in each round. Here the table is built from the samples of one series.
+func ExampleCompute() {
 	name, _ := metric.New("cpu_usage")
 	series, _ := metric.NewSeries(name, metric.Tags{})
 	query, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name})
@@ -16,29 +17,12 @@ func ExampleSearch() {
 		fmt.Println(err)
 		return
 	}
-	search := aggregate.NewSearch(aggregate.Request{
+	request := aggregate.Request{
 		Query: query, Aggregations: []aggregate.Aggregation{aggregate.Avg, aggregate.Max, aggregate.Count},
-	})
-	for {
-		q, more, err := search.Next()
-		if err != nil {
-			fmt.Println(err)
-			return
-		}
-		if !more {
-			break
-		}
-		table, err := tableOfSeries(q, series, []int64{1, 2, 3}, []float64{10, 20, 60})
-		if err != nil {
-			fmt.Println(err)
-			return
-		}
-		if err := search.Take(table); err != nil {
-			fmt.Println(err)
-			return
-		}
 	}
-	result, err := search.Result()
+	result, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
+		return tableOfSeries(q, series, []int64{1, 2, 3}, []float64{10, 20, 60})
+	})
 	if err != nil {
 		fmt.Println(err)
 		return

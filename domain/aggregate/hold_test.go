@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // hourly returns a series of one host from pairs of an hour and a value.
@@ -25,24 +26,15 @@ func hourly(t *testing.T, host string, pairs ...float64) trace {
 
 // search runs a request on one node.
 func search(req aggregate.Request, all ...trace) (aggregate.Result, error) {
-	for s := aggregate.NewSearch(req); ; {
-		q, more, err := s.Next()
-		if err != nil {
-			return aggregate.Result{}, err
-		}
-		if !more {
-			return s.Result()
-		}
+	return tables.Compute(req, func(q aggregate.Query) (aggregate.Table, error) {
 		b := aggregate.NewBuilder(q)
 		for _, one := range all {
 			if err := one.foldInto(b, (*aggregate.Fold).AddAll); err != nil {
-				return aggregate.Result{}, err
+				return aggregate.Table{}, err
 			}
 		}
-		if err := s.Take(b.Table()); err != nil {
-			return aggregate.Result{}, err
-		}
-	}
+		return b.Table(), nil
+	})
 }
 
 // numbers returns the values of a result, window after window. A window that is cut ends with an exclamation mark.

@@ -3,11 +3,10 @@
 // Several nodes compute a result together. A Partial is the mergeable aggregate of some samples: count, sum, minimum,
 // maximum, and more on demand. A Table has one Partial for each group and window.
 //
-//  1. The gateway builds a Request and starts a Search. Search.Next returns a Query.
+//  1. The gateway passes a Request to Compute, which reads the table of a Query from Tables.
 //  2. Each node folds the samples that the query selects into a Builder (see Fold) and returns its Table.
-//  3. The gateway merges the tables (Builder.Merge) and passes the merged one to Search.Take. Exact quantiles need a
-//     few more rounds of steps 1 to 3.
-//  4. Search.Result returns the Result. Result.Read iterates over its values.
+//  3. The gateway merges the tables (Builder.Merge). Some requests need more rounds of steps 1 to 3.
+//  4. Compute returns the Result. Result.Read iterates over its values.
 //
 // The package does no I/O. aggregation.go lists the steps to add an aggregation, and DESIGN.md explains the algorithms.
 package aggregate

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // distributions are shapes of values that a search has to narrow down.
@@ -181,17 +182,17 @@ func TestTooManyCellsForQuantiles(t *testing.T) {
 	}
 	f := func(cells int, p aggregate.Partial) {
 		t.Helper()
-		s := aggregate.NewSearch(aggregate.Request{
+		request := aggregate.Request{
 			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]},
+		}
+		errPlanned := errors.New("the second round is planned")
+		_, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
+			if !q.Narrowing().IsZero() {
+				return aggregate.Table{}, errPlanned
+			}
+			return tableOf(cells, p), nil
 		})
-		if _, _, err := s.Next(); err != nil {
-			t.Fatal(err)
-		}
-		err := s.Take(tableOf(cells, p))
-		if err == nil {
-			_, _, err = s.Next()
-		}
-		if err != nil {
+		if err != nil && !errors.Is(err, errPlanned) {
 			t.Errorf("%d cells of %d samples: %v", cells, p.Count(), err)
 		}
 	}

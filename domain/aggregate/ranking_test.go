@@ -1,7 +1,6 @@
 package aggregate_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // TestTopOfManyGroups selects a few of 12,000 groups, each of which has its samples split over two nodes. Neither
@@ -43,20 +43,7 @@ func TestTopOfManyGroups(t *testing.T) {
 	f := func(query aggregate.Request, want ...string) {
 		t.Helper()
 		query.Query = q
-		search := aggregate.NewSearch(query)
-		for {
-			q, more, err := search.Next()
-			if err == nil && more {
-				err = search.Take(nodes(q))
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !more {
-				break
-			}
-		}
-		result, err := search.Result()
+		result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) { return nodes(q), nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,12 +68,12 @@ func TestQuantilesOfManyGroups(t *testing.T) {
 	const groups = 60_000
 	median, _ := aggregate.ParseAggregations("p50")
 	for limit, want := range map[int]int{0: groups, groups: groups, 7: 7} {
-		s := aggregate.NewSearch(aggregate.Request{
+		request := aggregate.Request{
 			Query: mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}}), Aggregations: median, Limit: limit,
-		})
-		for q, more, err := s.Next(); more || err != nil; q, more, err = s.Next() {
-			if limit == 0 && len(q.Narrowing().Cells()) > groups/2 && s.Reduce() {
-				continue
+		}
+		result, err := tables.Compute(request, func(q aggregate.Query) (_ aggregate.Table, err error) {
+			if limit == 0 && len(q.Narrowing().Cells()) > groups/2 {
+				return aggregate.Table{}, tables.ErrTooLarge
 			}
 			b := aggregate.NewBuilder(q)
 			for i := 0; i < groups && err == nil; i++ {
@@ -94,11 +81,8 @@ func TestQuantilesOfManyGroups(t *testing.T) {
 				fold, _ := b.FoldTags(tags)
 				err = fold.AddAll([]int64{1, 2, 3}, []float64{-1, float64(i), groups})
 			}
-			if err = errors.Join(err, s.Take(b.Table())); err != nil {
-				t.Fatal(err)
-			}
-		}
-		result, err := s.Result()
+			return b.Table(), err
+		})
 		if err != nil || result.GroupCount != want || result.Truncated != (want < groups) {
 			t.Fatalf("limit %d: %d groups, truncated: %v, %v", limit, result.GroupCount, result.Truncated, err)
 		}

@@ -19,7 +19,7 @@ type Group struct {
 	Cells []Cell
 	// Timeline is set if the query HasTimeline. Only a query that HasHolds has groups without cells.
 	Timeline *Timeline
-	// Holds is set only by a Search, which joins the groups of its queries: it is the Timeline of the one that HasHolds.
+	// Holds is set only by Compute, which joins the groups of its queries: it is the Timeline of the one that HasHolds.
 	Holds *Timeline
 }
 

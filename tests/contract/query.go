@@ -9,25 +9,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // exec runs all rounds of a query.
 func (s *subject) exec(query aggregate.Request, shards ...shard.ID) aggregate.Result {
 	s.Helper()
-	search := aggregate.NewSearch(query)
-	for {
-		round, more, err := search.Next()
-		if err == nil && more {
-			err = search.Take(s.partials(round, shards...))
-		}
-		if err != nil {
-			s.Fatalf("search: %v", err)
-		}
-		if !more {
-			break
-		}
-	}
-	result, err := search.Result()
+	result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
+		return s.partials(q, shards...), nil
+	})
 	if err != nil {
 		s.Fatalf("Result: %v", err)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 const shards = 2
@@ -108,23 +109,10 @@ func (s *store) Read(ctx context.Context, target reads.Target, op reads.Op) (rea
 }
 
 // Aggregate implements inbound.Queries.
-func (s *store) Aggregate(ctx context.Context, req inbound.AggregateRequest) (none aggregate.Result, _ error) {
-	for search := aggregate.NewSearch(req.Request); ; {
-		q, more, err := search.Next()
-		if err != nil {
-			return none, err
-		}
-		if !more {
-			return search.Result()
-		}
-		table, err := s.data.Partials(ctx, s.shards.All(), q)
-		if err == nil {
-			err = search.Take(table)
-		}
-		if err != nil {
-			return none, err
-		}
-	}
+func (s *store) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+	return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+		return s.data.Partials(ctx, s.shards.All(), q)
+	})
 }
 
 // ListSeries implements inbound.Queries. Like the archive, it omits the series that the caller does not need.

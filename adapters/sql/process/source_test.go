@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // source has one metric, cpu, with two series, each of which is a page.
@@ -75,11 +76,10 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 	if _, _, _, is := query.Query.Window().Calendar(); is && s.calendarFailure != nil {
 		return none, s.calendarFailure
 	}
-	search := aggregate.NewSearch(query)
-	q, _, err := search.Next()
-	if err != nil {
-		return none, err
-	}
+	return tables.Compute(query, s.tableOf)
+}
+
+func (s source) tableOf(q aggregate.Query) (none aggregate.Table, _ error) {
 	b := aggregate.NewBuilder(q)
 	for _, series := range s.allSeries() {
 		fold, err := b.Fold(series.Series)
@@ -92,13 +92,7 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 			return none, err
 		}
 	}
-	if err := search.Take(b.Table()); err != nil {
-		return none, err
-	}
-	if _, _, err := search.Next(); err != nil {
-		return none, err
-	}
-	return search.Result()
+	return b.Table(), nil
 }
 
 func (s source) PromQL(_ context.Context, _ statement.PromQL, use outbound.ResultFunc) ([]string, error) {

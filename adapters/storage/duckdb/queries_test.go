@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // request is a query of the benchmark, as storage gets it.
@@ -138,24 +139,14 @@ func queryQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	search := aggregate.NewSearch(aggregate.Request{Query: q, Aggregations: functions})
-	for {
-		next, more, err := search.Next()
-		if err != nil {
-			b.Fatal(err)
-		}
-		if !more {
-			return rounds
-		}
+	request := aggregate.Request{Query: q, Aggregations: functions}
+	if _, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
 		rounds++
-		table, err := s.Partials(context.Background(), benchShardIDs(), next)
-		if err == nil {
-			err = search.Take(table)
-		}
-		if err != nil {
-			b.Fatal(err)
-		}
+		return s.Partials(context.Background(), benchShardIDs(), q)
+	}); err != nil {
+		b.Fatal(err)
 	}
+	return rounds
 }
 
 // BenchmarkQueries runs the queries on 10 million flushed samples: from the cache, without a cache, and for the first

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // history serves listings and aggregations of the metric m naively.
@@ -36,12 +37,11 @@ func (h *history) ListSeries(context.Context, inbound.ListRequest) (listed inbou
 	return listed, nil
 }
 
-func (h *history) Aggregate(_ context.Context, req inbound.AggregateRequest) (none aggregate.Result, err error) {
-	search := aggregate.NewSearch(req.Request)
-	q, _, err := search.Next()
-	if err != nil {
-		return none, err
-	}
+func (h *history) Aggregate(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
+	return tables.Compute(req.Request, h.tableOf)
+}
+
+func (h *history) tableOf(q aggregate.Query) (none aggregate.Table, _ error) {
 	b := aggregate.NewBuilder(q)
 	for key, times := range h.times {
 		series, _ := metric.ParseSeriesKey(key)
@@ -56,13 +56,7 @@ func (h *history) Aggregate(_ context.Context, req inbound.AggregateRequest) (no
 			return none, err
 		}
 	}
-	if err := search.Take(b.Table()); err != nil {
-		return none, err
-	}
-	if _, _, err := search.Next(); err != nil {
-		return none, err
-	}
-	return search.Result()
+	return b.Table(), nil
 }
 
 func (h *history) newest(t *testing.T, req outbound.NewestRequest) outbound.NewestSamples {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 // trace is the samples of one series, ascending by time.
@@ -225,21 +226,13 @@ func rounded(fn aggregate.Aggregation) bool {
 
 // execute runs a request to completion over traces. The samples may change between rounds.
 func execute(r *rapid.T, query aggregate.Request, all *[]trace, between func()) (aggregate.Result, int, error) {
-	s := aggregate.NewSearch(query)
-	for rounds := 0; ; rounds++ {
-		q, more, err := s.Next()
-		if err != nil {
-			return aggregate.Result{}, rounds, err
-		}
-		if !more {
-			a, err := s.Result()
-			return a, rounds, err
-		}
-		if err := s.Take(fold(r, q, *all)); err != nil {
-			return aggregate.Result{}, rounds, err
-		}
-		between()
-	}
+	rounds := 0
+	result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
+		defer between()
+		rounds++
+		return fold(r, q, *all), nil
+	})
+	return result, rounds, err
 }
 
 var richer = []aggregate.Aggregation{

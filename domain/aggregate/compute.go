@@ -1,0 +1,338 @@
+package aggregate
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Tables is where Compute gets its tables from.
+type Tables interface {
+	// Read returns the merged table of a query, which the caller then owns.
+	Read(q Query) (Table, error)
+	// IsTooLarge reports whether an error of Read, which may be nil, says that the table has exceeded the memory.
+	IsTooLarge(err error) bool
+	// Settle says that of all memory charged to the query's budget so far, only so many bytes remain in use.
+	Settle(bytes int64)
+}
+
+// Compute executes a request in rounds, each of which reads one table. Most requests take one round; exact quantiles
+// usually take two or three more. Concurrent writes between rounds are safe.
+//
+// In addition to the errors of tables, it returns ErrOverflow for a value out of range, and ErrTooManyWindows or
+// ErrTooManyCells if the windows without samples exceed the limits.
+func Compute(request Request, tables Tables) (Result, error) {
+	c := newComputation(request, tables)
+	if err := c.run(); err != nil {
+		return Result{}, err
+	}
+	c.Settle(0)
+	f := newFinisher(c.request)
+	f.exact, f.before = c.exact, c.before
+	result, err := f.finish(c.kept, c.extent)
+	result.SamplesRead, result.Truncated, result.Warnings = c.samplesRead, c.truncated, c.warnings
+	return result, err
+}
+
+// computation is what Compute knows between its rounds. It is also the Tables of the computations that it starts.
+type computation struct {
+	Tables
+	request Request    // after rankWholeRange, its query has only the ranked groups
+	ranked  [][]string // the tags of those groups, in their order
+	kept    []Group
+	extent  extent
+	exact   *quantiles
+	before  map[string][]Value // see readEarlier
+
+	samplesRead int64
+	bytes       int64 // memory of the tables that kept comes from
+	truncated   bool
+	warnings    []string
+}
+
+// extent says how far all selected samples reach, also those of groups that the result omits.
+type extent struct {
+	windows      metric.Interval  // of the starts of their windows
+	rates, holds metric.Interval  // the hulls of the timelines' Samples
+	context      metric.Timestamp // see Query.contextOf
+}
+
+func (e *extent) addWindows(t Table) {
+	for _, g := range t.Groups {
+		e.windows = e.windows.Hull(metric.Between(g.Cells[0].Start, g.Cells[len(g.Cells)-1].Start))
+	}
+}
+
+func newComputation(request Request, tables Tables) *computation {
+	return &computation{
+		Tables: tables, request: request,
+		extent: extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime},
+	}
+}
+
+// run has all steps of a request, in their order.
+func (c *computation) run() error {
+	if c.request.Ranking != nil && !c.request.Query.window.IsZero() {
+		if err := c.rankWholeRange(); err != nil || len(c.ranked) == 0 {
+			return err
+		}
+	}
+	if err := c.readSamples(); err != nil {
+		return err
+	}
+	if err := c.readHolds(); err != nil {
+		return err
+	}
+	if err := c.chooseGroups(); err != nil {
+		return err
+	}
+	return c.readEarlier()
+}
+
+// read does one round, after releasing what is not kept of the earlier ones.
+func (c *computation) read(q Query) (Table, error) {
+	c.Settle(0)
+	t, err := c.Read(q)
+	c.samplesRead += t.SamplesRead
+	return t, err
+}
+
+// Settle implements Tables. It adds the memory of c to that of an inner computation.
+func (c *computation) Settle(inner int64) {
+	bytes := c.bytes + inner
+	if c.exact != nil {
+		bytes += c.exact.bytes()
+	}
+	c.Tables.Settle(bytes)
+}
+
+// rankWholeRange ranks the groups without windows, and restricts the request to those that the ranking keeps.
+func (c *computation) rankWholeRange() error {
+	req := &c.request
+	whole := newComputation(req.whole(), c)
+	if err := whole.run(); err != nil {
+		return err
+	}
+	for _, g := range whole.kept {
+		c.ranked = append(c.ranked, slices.Clone(g.Tags))
+	}
+	c.samplesRead, c.truncated, c.warnings = whole.samplesRead, whole.truncated, whole.warnings
+	c.extent = whole.extent
+	c.extent.windows = metric.NoTime
+	c.bytes = int64(len(c.ranked)) * groupBytes
+	if len(c.ranked) == 0 {
+		return nil
+	}
+	if req.Fill != FillNone && req.needsSamples() && (req.beginsWithSamples() || req.endsWithSamples()) {
+		all := req.Query.withDetail(0) // The filled windows span the samples of all groups.
+		all.groupBy = nil
+		t, err := c.read(all)
+		if err != nil {
+			return err
+		}
+		c.extent.addWindows(t)
+	}
+	req.Query = req.Query.OfGroups(c.ranked)
+	return nil
+}
+
+// readSamples reads what all aggregations need, except for time-weighted ones and exact quantiles.
+func (c *computation) readSamples() error {
+	if !c.request.needsSamples() {
+		return nil
+	}
+	q := c.request.samplesQuery()
+	t, err := c.read(q)
+	if err != nil {
+		return err
+	}
+	c.kept = t.Groups
+	c.extent.addWindows(t)
+	c.bytes += q.groupsBytes(t.Groups)
+	if !q.HasTimeline() {
+		return nil
+	}
+	return c.completeRates(q, t)
+}
+
+// completeRates reads the context of the rates in the table of q, if they need one, and closes them.
+func (c *computation) completeRates(q Query, t Table) error {
+	samples, err := samplesOf(t)
+	if err != nil {
+		return err
+	}
+	c.extent.rates = c.extent.rates.Hull(samples)
+	c.extent.context = max(c.extent.context, q.contextOf(c.kept, c.extent.rates))
+	var wider Table
+	if c.extent.context > 0 && len(c.kept) > 0 {
+		wider, err = c.read(q.withContext(c.extent.context))
+	}
+	if c.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable {
+		c.extent.context, c.warnings = 0, []string{warningNoContext}
+	} else if err != nil {
+		return err
+	}
+	if _, err := samplesOf(wider); err != nil {
+		return err
+	}
+	for i := range wider.Groups {
+		c.bytes += wider.Groups[i].Timeline.bytes()
+	}
+	return q.closeRates(c.kept, wider.Groups, c.extent.rates)
+}
+
+// samplesOf returns the hull of the Samples of the table's timelines, or ErrNoDetail if a group has none.
+func samplesOf(t Table) (metric.Interval, error) {
+	all := metric.NoTime
+	for i := range t.Groups {
+		if t.Groups[i].Timeline == nil {
+			return all, ErrNoDetail
+		}
+		all = all.Hull(t.Groups[i].Timeline.Samples)
+	}
+	return all, nil
+}
+
+// readHolds reads the time-weighted aggregations.
+func (c *computation) readHolds() error {
+	if !c.request.IsTimeWeighted() {
+		return nil
+	}
+	q := c.request.holdsQuery()
+	t, err := c.read(q)
+	if err != nil {
+		return err
+	}
+	samples, err := samplesOf(t)
+	if err != nil {
+		return err
+	}
+	samples = samples.Hull(c.extent.holds)
+	c.extent.holds = samples
+	if !samples.IsEmpty() { // A last sample at the start of a window gives that window no time.
+		last := max(samples.First(), samples.Last()-1)
+		c.extent.windows = c.extent.windows.Hull(metric.Between(q.window.Start(samples.First()), q.window.Start(last)))
+	}
+	held, err := q.closeHolds(t.Groups, samples)
+	c.kept = withHolds(c.kept, held)
+	c.bytes += q.groupsBytes(held)
+	return err
+}
+
+// withHolds returns the union of groups with samples and groups with the timelines of their values. All are ascending.
+func withHolds(groups, held []Group) []Group {
+	all := make([]Group, 0, max(len(groups), len(held)))
+	for _, h := range held {
+		for len(groups) > 0 && slices.Compare(groups[0].Tags, h.Tags) < 0 {
+			all, groups = append(all, groups[0]), groups[1:]
+		}
+		g := Group{Tags: h.Tags}
+		if len(groups) > 0 && slices.Equal(groups[0].Tags, h.Tags) {
+			g, groups = groups[0], groups[1:]
+		}
+		g.Holds = h.Timeline
+		all = append(all, g)
+	}
+	return append(all, groups...)
+}
+
+// chooseGroups selects the result's groups, and finds their exact quantiles.
+func (c *computation) chooseGroups() error {
+	_, byQuantile := c.request.Aggregations[0].Quantile()
+	switch {
+	case c.ranked != nil:
+		c.kept = inOrderOf(c.ranked, c.kept)
+	case c.request.Ranking == nil:
+		c.limit()
+	case byQuantile: // The ranking needs those of all groups.
+		if err := c.findQuantiles(); err != nil {
+			return err
+		}
+		return c.rank()
+	default:
+		if err := c.rank(); err != nil {
+			return err
+		}
+	}
+	return c.findQuantiles()
+}
+
+// inOrderOf returns those of the ascending groups that have the given tags, in their order.
+func inOrderOf(tags [][]string, groups []Group) []Group {
+	ordered := make([]Group, 0, len(tags))
+	for _, wanted := range tags {
+		if g, found := findGroup(groups, wanted); found {
+			ordered = append(ordered, g)
+		}
+	}
+	return ordered
+}
+
+// findGroup returns that one of the ascending groups which has the given tags.
+func findGroup(groups []Group, tags []string) (g Group, found bool) {
+	i, found := slices.BinarySearchFunc(groups, tags, func(g Group, tags []string) int {
+		return slices.Compare(g.Tags, tags)
+	})
+	if !found {
+		return Group{}, false
+	}
+	return groups[i], true
+}
+
+// rank keeps the groups of the ranking, for a request without windows.
+func (c *computation) rank() error {
+	by := c.request
+	by.Aggregations = by.Aggregations[:1]
+	f := newFinisher(by)
+	f.exact, f.resultGroups = c.exact, c.kept
+	values := make([]Value, 0, len(c.kept))
+	for r := newResultReader(f); r.NextGroup() && r.NextWindow(); {
+		if r.err != nil {
+			return r.err
+		}
+		values = append(values, r.Values[0])
+	}
+	c.kept = c.request.Ranking.rank(c.kept, values)
+	c.limit()
+	return nil
+}
+
+func (c *computation) limit() {
+	if n := c.request.Limit; n > 0 && n < len(c.kept) {
+		c.kept = c.kept[:n]
+		c.truncated = true
+	}
+}
+
+// findQuantiles searches the exact quantiles of the kept groups, if the request has any.
+func (c *computation) findQuantiles() (err error) {
+	var wanted []Aggregation
+	for _, f := range c.request.Aggregations {
+		if _, is := f.Quantile(); is {
+			wanted = append(wanted, f)
+		}
+	}
+	if wanted == nil {
+		return nil
+	}
+	if c.exact, err = newQuantiles(c.request.Query, Table{Groups: c.kept}, wanted); err != nil {
+		return err
+	}
+	for {
+		narrowing, more, err := c.exact.next()
+		if err != nil || !more {
+			return err
+		}
+		t, err := c.read(c.request.Query.Narrowed(narrowing))
+		if c.IsTooLarge(err) && c.exact.halveRound() {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := c.exact.take(t); err != nil {
+			return err
+		}
+	}
+}
