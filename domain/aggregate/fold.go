@@ -26,7 +26,7 @@ type Fold struct {
 	start, end metric.Timestamp // of cell's window
 	inside     bool             // a sample was added since the fold entered cell, with an ordered detail
 	one        [1]float64       // scratch of addDetail
-	held       int              // numbers held by cell's details when the fold entered it
+	numbers    int              // kept by cell's details when the fold entered it
 
 	// With an ordered detail, of the samples that passed the condition, the lead included:
 	firstAt, lastAt metric.Timestamp
@@ -42,13 +42,9 @@ type Fold struct {
 	isDelta bool
 	deltas  Compensated
 
-	timeline *Timeline // of the group, if the query has them
-	// With DetailRates: the first value in the current cell, and the outer steps so far.
-	opening float64
-	outer   OuterSteps
-	// With DetailHolds, the fold has no cell, and only this state:
-	isHeld  bool
-	holding Holding
+	hasRates, hasHolds bool
+	rate               rateFold
+	hold               holdFold // used instead of all the state above
 }
 
 // Fold returns a fold of series, which the query selects. It returns ErrTooManyCells over the
@@ -72,7 +68,7 @@ func (b *Builder) FoldTags(tags metric.Tags) (*Fold, error) {
 }
 
 func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
-	b.endFold()
+	b.fold.finish()
 	if b.err != nil {
 		return nil, b.err
 	}
@@ -86,11 +82,13 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 	}
 	b.fold = Fold{group: group, where: b.query.where, detail: b.query.detail &^ modifiers, active: true}
 	b.fold.isDelta = b.query.HasSteps() && tags.IsDelta()
-	if b.query.HasTimeline() {
-		b.fold.timeline = b.timelineOf(group.g)
-		b.fold.isHeld, b.fold.holding = b.query.HasHolds(), noHolding
+	switch {
+	case b.query.HasHolds():
+		b.fold.hasHolds, b.fold.hold = true, holdFold{timeline: group.timeline(), holding: noHolding}
+	case b.query.HasTimeline():
+		b.fold.hasRates, b.fold.rate.timeline = true, group.timeline()
 	}
-	if b.fold.isHeld && b.fold.isDelta && group.g != b.unlisted {
+	if b.fold.hasHolds && b.fold.isDelta && group.g != b.unlisted {
 		return nil, ErrDeltaNotHeld
 	}
 	return &b.fold, nil
@@ -99,16 +97,19 @@ func (b *Builder) beginFold(tags metric.Tags) (*Fold, error) {
 // Lead starts the fold with the series' newest sample before the range for which Query.IsLead holds; see
 // Query.NeedsLead. It must be called first.
 func (f *Fold) Lead(at metric.Timestamp, value float64) {
-	f.holding = holdingOf(Point{At: at, Value: value})
+	f.hold.holding = holdingOf(Point{At: at, Value: value})
 	f.some, f.firstAt, f.lastAt, f.value = true, at, at, value
 	f.led = true
 }
+
+// Continue records that the series has a finite sample after the range; see Query.Later.
+func (f *Fold) Continue() { f.hold.holding.Continues = true }
 
 // Add adds a sample inside the query's range, if it is finite and passes the query's condition on values. If
 // Query.Ordered is true, the samples of a series must be added ascending by time, and in log order at the same time, in
 // one fold. It returns ErrTooManySamples, ErrTooManyCells, ErrTooManyWindows or ErrTooManyHeld over a limit.
 func (f *Fold) Add(at metric.Timestamp, value float64) error {
-	if f.isHeld {
+	if f.hasHolds {
 		return f.AddAll([]int64{int64(at)}, []float64{value})
 	}
 	b := f.group.b
@@ -148,8 +149,8 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 	if err := b.count(int64(len(times))); err != nil {
 		return err
 	}
-	if f.isHeld {
-		return f.addHeld(times, values)
+	if f.hasHolds {
+		return f.hold.addAll(times, values)
 	}
 	for len(times) > 0 {
 		start, end := f.start, f.end
@@ -181,8 +182,8 @@ func (f *Fold) follow(times []int64, values []float64) {
 			f.deltas.add(v, 0)
 		}
 	} else if f.detail&DetailSteps != 0 {
-		if f.timeline != nil {
-			f.outer.addAll(Point{At: f.lastAt, Value: f.value}, times, values)
+		if f.hasRates {
+			f.rate.steps.addAll(Point{At: f.lastAt, Value: f.value}, times, values)
 		}
 		before := f.value
 		for _, v := range values {
@@ -271,7 +272,7 @@ func (f *Fold) move(at metric.Timestamp) error {
 		}
 		cell.more = b.slabs.extras.extra(f.detail, b.query.narrowing.spans(f.group.g.key, start))
 	}
-	f.held = cell.more.held()
+	f.numbers = cell.more.held()
 	return nil
 }
 
@@ -286,8 +287,10 @@ func (f *Fold) leave() error {
 			x.Ends.Last = last
 		}
 	}
-	if f.timeline != nil {
-		f.leaveRate()
+	if f.hasRates && f.isDelta {
+		f.rate.addDeltas(f.start, f.deltas)
+	} else if f.hasRates {
+		f.rate.addWithin(f.start, f.base, f.value, f.resets)
 	}
 	if f.isDelta {
 		x.Steps.merge(Steps{Increase: f.deltas, Delta: f.deltas})
@@ -297,15 +300,15 @@ func (f *Fold) leave() error {
 		x.Steps.step(f.base, f.value, f.resets, &f.grown)
 		f.resets = Compensated{}
 	}
-	return f.group.b.hold(x.held() - f.held)
+	return f.group.b.keep(x.held() - f.numbers)
 }
 
 // addDetail adds a sample to the details of the cell.
 func (f *Fold) addDetail(at metric.Timestamp, value float64) {
 	if f.detail&ordered != 0 {
 		f.enterCell(at, value)
-		if f.timeline != nil {
-			f.outer.add(stepBetween(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value}))
+		if f.hasRates {
+			f.rate.steps.add(stepBetween(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value}))
 		}
 		if f.isDelta {
 			f.deltas.add(value, 0)
@@ -332,10 +335,10 @@ func (f *Fold) enterCell(at metric.Timestamp, value float64) {
 		if f.isDelta { // it happened before firstAt, so it is no part of the slope
 			f.grown.add(-value, 0)
 		}
-	} else if f.timeline != nil && !f.isDelta {
-		f.group.b.spreadStep(f.timeline, Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value})
+	} else if f.hasRates && !f.isDelta {
+		f.rate.timeline.spreadStep(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value})
 	}
-	f.base, f.opening = f.value, value
+	f.base, f.rate.opening = f.value, value
 	if f.detail&DetailEnds == 0 {
 		return
 	}
@@ -357,9 +360,9 @@ func (x *extra) held() (n int) {
 	return n
 }
 
-// endFold completes the current fold.
-func (b *Builder) endFold() {
-	f := &b.fold
+// finish completes the fold, unless it has ended or is paused.
+func (f *Fold) finish() {
+	b := f.group.b
 	if !f.active {
 		return
 	}
@@ -368,19 +371,19 @@ func (b *Builder) endFold() {
 	needsJoin := b.query.NeedsEdges() && !f.led
 	switch {
 	case f.group.g == b.unlisted:
-	case f.isHeld && !needsJoin:
-		b.endHolding(f.timeline, &f.holding)
-	case f.isHeld && f.holding != noHolding:
-		b.addEdge(Edge{Series: f.series, Holding: new(f.holding)})
+	case f.hasHolds && !needsJoin:
+		f.hold.end()
+	case f.hasHolds && f.hold.holding != noHolding:
+		b.addEdge(Edge{Series: f.series, Holding: new(f.hold.holding)})
 	case f.detail&ordered != 0 && f.cell != nil:
 		e := Edge{
 			Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value},
-			Increase: f.grown, Steps: f.outer,
+			Increase: f.grown, Steps: f.rate.steps,
 		}
 		if needsJoin {
 			b.addEdge(e)
 		} else if f.detail&DetailSteps != 0 {
-			b.endSteps(f.group.g, f.cell.more.Steps, &e, f.isDelta)
+			f.group.endSteps(f.cell.more.Steps, &e, f.isDelta)
 		}
 	}
 }
@@ -392,9 +395,9 @@ func (b *Builder) addEdge(e Edge) {
 }
 
 // endSteps adds what depends on a whole series. last has the steps of the cell with its last sample.
-func (b *Builder) endSteps(g *groupBuilder, last *Steps, e *Edge, isDelta bool) {
+func (h GroupHandle) endSteps(last *Steps, e *Edge, isDelta bool) {
 	last.Slope.add(e.slope(), 0)
-	if b.query.HasTimeline() {
-		b.endRate(b.timelineOf(g), e, isDelta)
+	if h.b.query.HasTimeline() {
+		h.timeline().endRate(e, isDelta)
 	}
 }

@@ -111,7 +111,9 @@ func (j *Joiner) extend(e Edge) error {
 	case err != nil || group.g == j.builder.unlisted:
 		return err
 	case j.builder.query.HasHolds():
-		j.builder.joinHolding(j.builder.timelineOf(group.g), s.Holding, *e.Holding)
+		f := holdFold{timeline: group.timeline(), holding: *s.Holding}
+		f.join(*e.Holding)
+		*s.Holding = f.holding
 		return j.builder.err
 	}
 	err = j.step(group, s, s.Last, e.First)
@@ -133,7 +135,7 @@ func (j *Joiner) step(group GroupHandle, s *joined, from, to Point) error {
 		return err
 	}
 	if j.builder.query.HasTimeline() {
-		j.builder.spreadStep(j.builder.timelineOf(group.g), from, to)
+		group.timeline().spreadStep(from, to)
 	}
 	var reset Compensated
 	if to.Value < from.Value {
@@ -265,7 +267,7 @@ func (j *Joiner) Table() (Table, error) {
 		switch {
 		case err != nil || group.g == j.builder.unlisted:
 		case j.builder.query.HasHolds():
-			j.endHolding(group, s)
+			s.endHolding(group)
 		default:
 			err = j.endSteps(group, s)
 		}
@@ -288,16 +290,16 @@ func (j *Joiner) endSteps(group GroupHandle, s *joined) error {
 	}
 	last, err := stepsAt(group, s.Last.At)
 	if err == nil {
-		j.builder.endSteps(group.g, last, &s.Edge, s.Series.Tags().IsDelta())
+		group.endSteps(last, &s.Edge, s.Series.Tags().IsDelta())
 	}
 	return err
 }
 
-func (j *Joiner) endHolding(group GroupHandle, s *joined) {
-	t, whole := j.builder.timelineOf(group.g), noHolding
+func (s *joined) endHolding(group GroupHandle) {
+	f := holdFold{timeline: group.timeline(), holding: noHolding}
 	if s.led {
-		whole = holdingOf(s.lead)
+		f.holding = holdingOf(s.lead)
 	}
-	j.builder.joinHolding(t, &whole, *s.Holding)
-	j.builder.endHolding(t, &whole)
+	f.join(*s.Holding)
+	f.end()
 }

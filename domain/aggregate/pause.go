@@ -14,7 +14,7 @@ func (f *Fold) Pause() PausedFold {
 
 // Resume ends the current fold and continues one that was paused in b. It returns the error of the previous fold.
 func (b *Builder) Resume(paused *PausedFold) (*Fold, error) {
-	b.endFold()
+	b.fold.finish()
 	b.fold = paused.fold
 	return &b.fold, b.err
 }

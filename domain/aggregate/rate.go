@@ -64,55 +64,6 @@ func (o *OuterSteps) addAll(before Point, times []int64, values []float64) {
 	}
 }
 
-// spreadStep spreads the growth between two samples at different times evenly over that time.
-func (b *Builder) spreadStep(t *Timeline, from, to Point) {
-	inside := period{start: max(from.At, b.query.span.From()), end: to.At}
-	b.addSegment(t, segment{period: inside, value: stepBetween(from, to).speed(), passes: true})
-}
-
-// leaveRate adds the growth between the series' samples in the current cell, which needs no spreading.
-func (f *Fold) leaveRate() {
-	b := f.group.b
-	if f.isDelta {
-		if !b.query.window.IsZero() {
-			b.timeCell(f.timeline, f.start).Deltas.Add(f.deltas)
-		}
-		return
-	}
-	growth := f.resets
-	if f.opening < f.base { // that reset belongs to the step into the cell
-		growth.add(-f.base, 0)
-	}
-	growth.add(twoSum(f.value, -f.opening))
-	if total := growth.High + growth.Low; total != 0 {
-		b.timeCell(f.timeline, f.start).Area.add(float64(total*float64(microsPerSecond)), 0)
-	}
-}
-
-// endRate completes the rate of a whole series. It keeps only margins that may reach an end of the range.
-func (b *Builder) endRate(t *Timeline, e *Edge, isDelta bool) {
-	if isDelta {
-		if b.query.window.IsZero() {
-			b.timeCell(t, e.Last.At).Deltas.add(e.slope(), 0)
-		}
-		return
-	}
-	t.Series++
-	t.Samples = t.Samples.Hull(metric.Between(e.First.At, e.Last.At))
-	if e.Steps.First.Micros == 0 {
-		return
-	}
-	frame, _ := b.query.window.Frame()
-	from := max(b.query.span.From(), frame.First())
-	if reach := e.First.At - e.Steps.First.reach(); e.First.At > from && reach <= max(from, t.Samples.First()) {
-		b.addMargin(t, Margin{At: e.First.At, Reach: reach, Value: e.Steps.First.speed()})
-	}
-	silence := min(t.Samples.Last(), b.query.hold.Now, frame.Last()) - e.Last.At
-	if reach := e.Steps.Last.reach(); silence/lapseMax <= reach {
-		b.addMargin(t, Margin{At: e.Last.At, Reach: e.Last.At + reach, Value: e.Steps.Last.speed()})
-	}
-}
-
 // closeRates completes the merged timelines. contexts has the groups of Query.withContext, if that was needed. samples
 // is the hull of the Samples of all selected groups, without the context.
 func (q Query) closeRates(groups, contexts []Group, samples metric.Interval) error {
@@ -125,26 +76,26 @@ func (q Query) closeRates(groups, contexts []Group, samples metric.Interval) err
 		}
 		if wider, found := findGroup(contexts, g.Tags); found {
 			g.Timeline = wider.Timeline
-			b.unframe(g.Timeline, plain)
+			timelineBuilder{Timeline: g.Timeline, b: b}.unframe(plain)
 		}
-		b.closeRate(g.Timeline, plain, samples)
+		timelineBuilder{Timeline: g.Timeline, b: b}.closeRate(plain, samples)
 	}
 	return b.err
 }
 
 // closeRate sets the period of a timeline, and adds its margins: a series that reports up to an end of the range keeps
 // its speed until there. plain is t, or else the timeline without the context.
-func (b *Builder) closeRate(t, plain *Timeline, samples metric.Interval) {
-	q, to := &b.query, b.query.span.To()
+func (t timelineBuilder) closeRate(plain *Timeline, samples metric.Interval) {
+	q, to := &t.b.query, t.b.query.span.To()
 	t.period = period{start: max(q.span.From(), t.Samples.First()), end: min(to+1, t.Samples.Last())}
 	end := t.period.end
 	if !q.window.IsZero() {
 		t.period = q.ratePeriod(samples)
 		end = t.period.end
 		if end <= to && end == max(t.period.start, q.window.Start(end)) {
-			b.addLastInstant(t, plain)
+			t.addLastInstant(plain)
 		}
-		if t != plain && q.hasEnded() { // steps out of the range have filled all of it
+		if t.Timeline != plain && q.hasEnded() { // steps out of the range have filled all of it
 			t.period.end = to + 1
 		}
 	}
@@ -158,7 +109,7 @@ func (b *Builder) closeRate(t, plain *Timeline, samples metric.Interval) {
 		case m.Reach > m.At && isReporting:
 			s.period = period{start: max(m.At, t.period.start), end: t.period.end}
 		}
-		b.addSegment(t, s)
+		t.addSegment(s)
 	}
 	t.Margins = nil
 	t.sort()
@@ -179,9 +130,9 @@ func (q Query) ratePeriod(samples metric.Interval) period {
 // addLastInstant gives one instant to a last window that would have no part of the range, as when that ends on the
 // hour. Without margins and context, all its growth is that of steps without a duration. An instant cannot divide that,
 // so the whole window does.
-func (b *Builder) addLastInstant(t, plain *Timeline) {
+func (t timelineBuilder) addLastInstant(plain *Timeline) {
 	if n := len(plain.Cells); n > 0 && plain.Cells[n-1].end > t.period.end {
-		sudden, c := plain.Cells[n-1].Area, b.timeCell(t, t.period.end)
+		sudden, c := plain.Cells[n-1].Area, t.cell(t.period.end)
 		c.Area.add(-sudden.High, -sudden.Low)
 		c.Deltas.add((sudden.High+sudden.Low)/float64(microsPerSecond), 0)
 	}

@@ -70,11 +70,11 @@ func (q Query) withContext(context metric.Timestamp) Query {
 
 // unframe turns a timeline of withContext into one of the builder's query. plain is the timeline without the context,
 // which has the right rates of delta series.
-func (b *Builder) unframe(t, plain *Timeline) {
+func (t timelineBuilder) unframe(plain *Timeline) {
 	inside := t.Cells[:0]
 	for _, c := range t.Cells {
-		if b.query.span.Contains(c.Start) {
-			c.Start, c.end = b.query.window.Bounds(c.Start)
+		if t.b.query.span.Contains(c.Start) {
+			c.Start, c.end = t.b.query.window.Bounds(c.Start)
 			c.Deltas = Compensated{}
 			inside = append(inside, c)
 		}
@@ -82,7 +82,7 @@ func (b *Builder) unframe(t, plain *Timeline) {
 	t.Cells = inside
 	for i := range plain.Cells {
 		if c := &plain.Cells[i]; c.Deltas != (Compensated{}) {
-			b.timeCell(t, c.Start).Deltas = c.Deltas
+			t.cell(c.Start).Deltas = c.Deltas
 		}
 	}
 }

@@ -131,8 +131,8 @@ func (b *Builder) count(n int64) error {
 // Query returns the query of the table.
 func (b *Builder) Query() Query { return b.query }
 
-// hold accounts for details that grew by n numbers.
-func (b *Builder) hold(n int) error {
+// keep accounts for details that grew by n numbers.
+func (b *Builder) keep(n int) error {
 	b.heldLeft -= n
 	if b.heldLeft < 0 {
 		return ErrTooManyHeld.WithDetail("limit", HeldMax)
@@ -280,7 +280,7 @@ func (b *Builder) Merge(t Table) error {
 			return err
 		}
 		if g.Timeline != nil {
-			if err := b.takeTimeline(h.g, g.Timeline); err != nil {
+			if err := h.takeTimeline(g.Timeline); err != nil {
 				return err
 			}
 		}
@@ -334,12 +334,12 @@ func (b *Builder) take(p, o *Partial) error {
 	if p.more == nil {
 		return nil
 	}
-	return b.hold(p.more.held() - before)
+	return b.keep(p.more.held() - before)
 }
 
 // Table returns the finished table. The builder must not be used afterwards.
 func (b *Builder) Table() Table {
-	b.endFold()
+	b.fold.finish()
 	// The separator sorts before all characters of tags, so keys have the order of their tags.
 	slices.SortFunc(b.order, func(a, b *groupBuilder) int { return strings.Compare(a.key, b.key) })
 	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0,

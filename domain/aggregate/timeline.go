@@ -101,70 +101,6 @@ func (c *TimeCell) addPart(s *segment) {
 	}
 }
 
-// addSegment adds a segment inside the range, unless it is empty.
-func (b *Builder) addSegment(t *Timeline, s segment) {
-	if s.end <= s.start {
-		return
-	}
-	c := b.timeCell(t, s.start)
-	c.addPart(&s)
-	if s.end <= c.end {
-		return
-	}
-	c = b.timeCell(t, c.end)
-	if s.end > c.end {
-		c.Change.add(s.level(1))
-		c = b.timeCell(t, s.end-1)
-		c.Change.add(s.level(-1))
-	}
-	c.addPart(&s)
-}
-
-// addMargin keeps a margin for the gateway.
-func (b *Builder) addMargin(t *Timeline, m Margin) {
-	if t.Margins == nil {
-		t.Margins = b.slabs.margins.alloc(1)
-	}
-	t.Margins = append(t.Margins, m)
-	b.fail(b.charge(marginBytes))
-}
-
-// timeCell returns the cell of the window that contains at, which is valid until the next call. A new cell over a limit
-// is created all the same, and the error is deferred.
-func (b *Builder) timeCell(t *Timeline, at metric.Timestamp) *TimeCell {
-	for i := t.recent; i < min(t.recent+2, len(t.Cells)); i++ {
-		if c := &t.Cells[i]; c.Start <= at && at < c.end {
-			t.recent = i
-			return c
-		}
-	}
-	start, end := b.query.window.Bounds(at)
-	i, found := t.find(start)
-	if !found {
-		i = len(t.Cells)
-		t.append(TimeCell{Start: start, end: end})
-		b.timeCells++
-		b.fail(b.query.checkTimeCells(len(t.Cells), b.timeCells))
-		b.fail(b.charge(timeCellBytes))
-	}
-	t.recent = i
-	return &t.Cells[i]
-}
-
-// checkTimeCells returns an error if a timeline, or all of a table, have more cells than a result may have windows.
-// Timelines of rates need no check: they have at most three cells for each cell with samples.
-func (q *Query) checkTimeCells(ofGroup, ofTable int) error {
-	switch {
-	case !q.HasHolds():
-		return nil
-	case ofGroup > WindowsMax:
-		return ErrTooManyWindows.WithDetail("limit", WindowsMax)
-	case ofTable > CellsMax:
-		return ErrTooManyCells.WithDetail("limit", CellsMax)
-	}
-	return nil
-}
-
 // find returns the index of the cell of a window.
 func (t *Timeline) find(start metric.Timestamp) (i int, found bool) {
 	if t.byStart != nil {
@@ -211,44 +147,6 @@ func (t *Timeline) bytes() int64 {
 		return 0
 	}
 	return timelineBytes + int64(len(t.Cells))*timeCellBytes + int64(len(t.Margins))*marginBytes
-}
-
-// timelineOf returns the timeline of a group, and creates it if there is none.
-func (b *Builder) timelineOf(g *groupBuilder) *Timeline {
-	if g.timeline == nil {
-		usual := 1 // Groups mostly have as many cells as the one before.
-		if b.newestTimeline != nil {
-			usual = max(1, len(b.newestTimeline.Cells))
-		}
-		g.timeline = b.slabs.timelines.one()
-		g.timeline.Cells, g.timeline.Samples = b.slabs.timeCells.alloc(usual), metric.NoTime
-		b.newestTimeline = g.timeline
-		b.fail(b.charge(timelineBytes))
-	}
-	return g.timeline
-}
-
-// takeTimeline merges a timeline of other segments, which it may keep, into that of a group.
-func (b *Builder) takeTimeline(g *groupBuilder, o *Timeline) error {
-	if g.timeline == nil { // the usual case: a group's series are mostly on one node
-		g.timeline = o
-		b.timeCells += len(o.Cells)
-		return cmp.Or(b.query.checkTimeCells(len(o.Cells), b.timeCells), b.charge(o.bytes()))
-	}
-	t := g.timeline
-	for i := range o.Cells {
-		from := &o.Cells[i]
-		c := b.timeCell(t, from.Start)
-		c.Area.Add(from.Area)
-		c.Micros.Add(from.Micros)
-		c.Deltas.Add(from.Deltas)
-		c.Change.add(from.Change)
-	}
-	t.Margins = append(t.Margins, o.Margins...)
-	t.Samples = t.Samples.Hull(o.Samples)
-	t.Series += o.Series
-	t.Held.Add(o.Held)
-	return cmp.Or(b.err, b.charge(int64(len(o.Margins))*marginBytes))
 }
 
 // HasTimeline reports whether each group of q's table has a Timeline.
