@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // BenchmarkAppendResponse encodes 28 hours of 100 hosts, and 3 of 1,000.
@@ -71,7 +71,7 @@ func byHostAndHour(tb testing.TB) aggregate.Query {
 // resultOf computes the result of a single-round query.
 func resultOf(tb testing.TB, query aggregate.Request, t aggregate.Table) aggregate.Result {
 	tb.Helper()
-	response, err := tables.Compute(query, func(aggregate.Query) (aggregate.Table, error) { return t, nil })
+	response, err := aggregatetest.Compute(query, func(aggregate.Query) (aggregate.Table, error) { return t, nil })
 	if err != nil {
 		tb.Fatal(err)
 	}

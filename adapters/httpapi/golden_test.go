@@ -23,7 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 func reply(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
@@ -115,7 +115,7 @@ func TestGoldenLatest(t *testing.T) {
 // aggregateOver returns a fake Aggregate over the given samples, which must be in order within each series.
 func aggregateOver(samples []metric.Sample) func(context.Context, inbound.AggregateRequest) (aggregate.Result, error) {
 	return func(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-		return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+		return aggregatetest.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
 			return tableOf(q, samples)
 		})
 	}

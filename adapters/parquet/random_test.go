@@ -22,7 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 var (
@@ -295,7 +295,7 @@ func (w *world) request() aggregate.Request {
 
 // search returns the values of a request by group, window and aggregation, or the code of its error.
 func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table, error)) (map[string]float64, string) {
-	result, err := tables.Compute(r, func(q aggregate.Query) (aggregate.Table, error) { return must(partials(q)), nil })
+	result, err := aggregatetest.Compute(r, func(q aggregate.Query) (aggregate.Table, error) { return must(partials(q)), nil })
 	if err != nil {
 		return nil, fault.From(err).Code()
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
 )
 
 var (
@@ -210,7 +210,7 @@ func count(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result,
 	case q.Metric().String() == "gone" || q.Matchers().IsZero():
 		return aggregate.Result{}, errNotFound
 	}
-	return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+	return aggregatetest.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
 		b := aggregate.NewBuilder(q)
 		fold, err := b.FoldTags(metric.Tags{})
 		if err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // trace is the samples of one series, ascending by time.
@@ -227,7 +227,7 @@ func rounded(fn aggregate.Aggregation) bool {
 // execute runs a request to completion over traces. The samples may change between rounds.
 func execute(r *rapid.T, query aggregate.Request, all *[]trace, between func()) (aggregate.Result, int, error) {
 	rounds := 0
-	result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
+	result, err := aggregatetest.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
 		defer between()
 		rounds++
 		return fold(r, q, *all), nil

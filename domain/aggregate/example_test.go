@@ -5,7 +5,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // Compute reads one table in each round. Here the table is built from the samples of one series.
@@ -20,7 +20,7 @@ func ExampleCompute() {
 	request := aggregate.Request{
 		Query: query, Aggregations: []aggregate.Aggregation{aggregate.Avg, aggregate.Max, aggregate.Count},
 	}
-	result, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
+	result, err := aggregatetest.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
 		return tableOfSeries(q, series, []int64{1, 2, 3}, []float64{10, 20, 60})
 	})
 	if err != nil {

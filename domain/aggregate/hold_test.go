@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // hourly returns a series of one host from pairs of an hour and a value.
@@ -26,7 +26,7 @@ func hourly(t *testing.T, host string, pairs ...float64) trace {
 
 // search runs a request on one node.
 func search(req aggregate.Request, all ...trace) (aggregate.Result, error) {
-	return tables.Compute(req, func(q aggregate.Query) (aggregate.Table, error) {
+	return aggregatetest.Compute(req, func(q aggregate.Query) (aggregate.Table, error) {
 		b := aggregate.NewBuilder(q)
 		for _, one := range all {
 			if err := one.foldInto(b, (*aggregate.Fold).AddAll); err != nil {

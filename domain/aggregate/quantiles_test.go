@@ -12,7 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // distributions are shapes of values that a search has to narrow down.
@@ -186,7 +186,7 @@ func TestTooManyCellsForQuantiles(t *testing.T) {
 			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count, quantileFunctions[0]},
 		}
 		errPlanned := errors.New("the second round is planned")
-		_, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
+		_, err := aggregatetest.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
 			if !q.Narrowing().IsZero() {
 				return aggregate.Table{}, errPlanned
 			}

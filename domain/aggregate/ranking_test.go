@@ -10,7 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // TestTopOfManyGroups selects a few of 12,000 groups, each of which has its samples split over two nodes. Neither
@@ -43,7 +43,7 @@ func TestTopOfManyGroups(t *testing.T) {
 	f := func(query aggregate.Request, want ...string) {
 		t.Helper()
 		query.Query = q
-		result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) { return nodes(q), nil })
+		result, err := aggregatetest.Compute(query, func(q aggregate.Query) (aggregate.Table, error) { return nodes(q), nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,9 +71,9 @@ func TestQuantilesOfManyGroups(t *testing.T) {
 		request := aggregate.Request{
 			Query: mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"host"}}), Aggregations: median, Limit: limit,
 		}
-		result, err := tables.Compute(request, func(q aggregate.Query) (_ aggregate.Table, err error) {
+		result, err := aggregatetest.Compute(request, func(q aggregate.Query) (_ aggregate.Table, err error) {
 			if limit == 0 && len(q.Narrowing().Cells()) > groups/2 {
-				return aggregate.Table{}, tables.ErrTooLarge
+				return aggregate.Table{}, aggregatetest.ErrTooLarge
 			}
 			b := aggregate.NewBuilder(q)
 			for i := 0; i < groups && err == nil; i++ {

@@ -7,7 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // The shape of a query dominated by its groups and windows: an average by hour and host.
@@ -107,7 +107,7 @@ func mergeAll(b *testing.B, builder *aggregate.Builder, tables []aggregate.Table
 // resultOf runs a one-round request to completion.
 func resultOf(b *testing.B, query aggregate.Request, t aggregate.Table, groups int) {
 	b.Helper()
-	result, err := tables.Compute(query, func(aggregate.Query) (aggregate.Table, error) { return t, nil })
+	result, err := aggregatetest.Compute(query, func(aggregate.Query) (aggregate.Table, error) { return t, nil })
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // exec runs all rounds of a query.
 func (s *subject) exec(query aggregate.Request, shards ...shard.ID) aggregate.Result {
 	s.Helper()
-	result, err := tables.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
+	result, err := aggregatetest.Compute(query, func(q aggregate.Query) (aggregate.Table, error) {
 		return s.partials(q, shards...), nil
 	})
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 const shards = 2
@@ -110,7 +110,7 @@ func (s *store) Read(ctx context.Context, target reads.Target, op reads.Op) (rea
 
 // Aggregate implements inbound.Queries.
 func (s *store) Aggregate(ctx context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-	return tables.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
+	return aggregatetest.Compute(req.Request, func(q aggregate.Query) (aggregate.Table, error) {
 		return s.data.Partials(ctx, s.shards.All(), q)
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // source has one metric, cpu, with two series, each of which is a page.
@@ -76,7 +76,7 @@ func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggr
 	if _, _, _, is := query.Query.Window().Calendar(); is && s.calendarFailure != nil {
 		return none, s.calendarFailure
 	}
-	return tables.Compute(query, s.tableOf)
+	return aggregatetest.Compute(query, s.tableOf)
 }
 
 func (s source) tableOf(q aggregate.Query) (none aggregate.Table, _ error) {

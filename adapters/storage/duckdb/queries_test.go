@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // request is a query of the benchmark, as storage gets it.
@@ -140,7 +140,7 @@ func queryQuantiles(b *testing.B, s *duckdb.Store) (rounds uint64) {
 		b.Fatal(err)
 	}
 	request := aggregate.Request{Query: q, Aggregations: functions}
-	if _, err := tables.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
+	if _, err := aggregatetest.Compute(request, func(q aggregate.Query) (aggregate.Table, error) {
 		rounds++
 		return s.Partials(context.Background(), benchShardIDs(), q)
 	}); err != nil {

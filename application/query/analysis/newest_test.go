@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/tables"
+	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 )
 
 // history serves listings and aggregations of the metric m naively.
@@ -38,7 +38,7 @@ func (h *history) ListSeries(context.Context, inbound.ListRequest) (listed inbou
 }
 
 func (h *history) Aggregate(_ context.Context, req inbound.AggregateRequest) (aggregate.Result, error) {
-	return tables.Compute(req.Request, h.tableOf)
+	return aggregatetest.Compute(req.Request, h.tableOf)
 }
 
 func (h *history) tableOf(q aggregate.Query) (none aggregate.Table, _ error) {

@@ -1,5 +1,5 @@
-// Package tables lets tests compute an aggregation from tables that they build themselves.
-package tables
+// Package aggregatetest lets tests compute an aggregation from tables that they build themselves.
+package aggregatetest
 
 import (
 	"errors"
