@@ -3,8 +3,8 @@
 
 import { request } from "./api.js";
 import { dialog, el } from "./dom.js";
+import { counted } from "./format.js";
 import { fetchHostStates } from "./hosttable.js";
-import { counted } from "./pager.js";
 import { rulesAddress } from "./rulelinks.js";
 import { apiFolder } from "./rulestore.js";
 

@@ -3,7 +3,7 @@
 
 import { request, url } from "./api.js";
 import { dialog, el, field } from "./dom.js";
-import { counted } from "./pager.js";
+import { counted } from "./format.js";
 import { dashboardAddress } from "./saved.js";
 
 /** @typedef {{ panel?: string, reason: string }} Remark */

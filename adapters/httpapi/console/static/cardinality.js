@@ -3,9 +3,9 @@
 import { request, url } from "./api.js";
 import { confirmDeletion } from "./deletion.js";
 import { el, facts, keepFocus } from "./dom.js";
+import { count } from "./format.js";
 import { labelValues } from "./labelvalues.js";
 import { fetchMetadata } from "./metadata.js";
-import { count } from "./pager.js";
 import { address, functionFor, newFunction, read } from "./query.js";
 
 const labelsMax = 256; // the most that a node counts

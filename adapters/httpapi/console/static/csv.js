@@ -3,7 +3,7 @@
 import { windowAt } from "./calendar.js";
 import { el, escapeControls } from "./dom.js";
 import { units } from "./format.js";
-import { isNumber } from "./sqlrows.js";
+import { isNumber } from "./longnumber.js";
 import { isoInZone, zoneName } from "./zone.js";
 
 const dayFormatKey = "raftmetrics-csv-days";

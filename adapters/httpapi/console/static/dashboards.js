@@ -6,7 +6,7 @@ import { createDashboard } from "./boardeditor.js";
 import { importDashboard } from "./boardimport.js";
 import { builtIn } from "./builtin.js";
 import { announce, el } from "./dom.js";
-import { counted } from "./pager.js";
+import { counted } from "./format.js";
 import { dashboardAddress, dashboardPath, savedDashboards } from "./saved.js";
 
 // availableBuiltIn returns the built-in dashboards whose metrics exist, each with its address in the console.

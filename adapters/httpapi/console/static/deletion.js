@@ -2,7 +2,7 @@
 
 import { curl, request, url } from "./api.js";
 import { dialog, el, field, snippet } from "./dom.js";
-import { counted } from "./pager.js";
+import { counted } from "./format.js";
 import { relabelConfig, selectors } from "./selection.js";
 
 const path = "/api/v1/admin/tsdb/delete_series";

@@ -2,7 +2,7 @@
 // The table of the destinations of remote_write, on the Targets page.
 
 import { el } from "./dom.js";
-import { count } from "./pager.js";
+import { count } from "./format.js";
 
 /**
  * @typedef {object} Destination An item of remoteWrite in the response of /api/v1/targets.

@@ -17,6 +17,14 @@ export function number(value, digits = 4) {
 
 const round = (value, digits) => Number(value.toPrecision(digits));
 
+// count writes a whole number in full. Unless it is exact, it is a lower bound.
+export const count = (n, exact = true) => `${exact ? "" : "at least "}${n.toLocaleString("en-US")}`;
+
+// counted writes a count with its noun: 1 sample, 3,000 series.
+export function counted(n, noun, exact = true) {
+  return `${count(n, exact)} ${noun}${n === 1 || noun.endsWith("s") ? "" : "s"}`;
+}
+
 // bytes writes a size in binary units.
 export function bytes(size, digits = 3) {
   if (size === null || size === undefined) return "–";

@@ -4,9 +4,9 @@
 import { now, request, url } from "./api.js";
 import { hostUsage, nearlyFull } from "./builtin.js";
 import { el, update } from "./dom.js";
+import { count } from "./format.js";
 import { fetchHostNames } from "./hostnames.js";
 import { withLevel } from "./level.js";
-import { count } from "./pager.js";
 import { anyOf, matcher } from "./selector.js";
 import { levelOf, parseThresholds } from "./thresholds.js";
 import { fillPromQL } from "./variables.js";

@@ -2,7 +2,8 @@
 
 import { request, url } from "./api.js";
 import { el } from "./dom.js";
-import { count, counted, pager } from "./pager.js";
+import { count, counted } from "./format.js";
+import { pager } from "./pager.js";
 
 const valuesMax = 10_000;
 

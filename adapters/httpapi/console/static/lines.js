@@ -5,8 +5,8 @@
 // drawn because their times are in a series' omit.
 
 import { isAggregate } from "./functions.js";
+import { isNumber } from "./longnumber.js";
 import { named } from "./naming.js";
-import { isNumber } from "./sqlrows.js";
 import { whenShown } from "./zone.js";
 
 // seriesOf converts a response of /aggregate, /api/v1/query_range or /sql to a list of { key, labels, points } with

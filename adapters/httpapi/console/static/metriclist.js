@@ -3,9 +3,10 @@
 import { request, url } from "./api.js";
 import { bars, cardinalityAddress } from "./cardinality.js";
 import { el } from "./dom.js";
+import { count, counted } from "./format.js";
 import { fetchMetadata } from "./metadata.js";
 import { fillRows, metricRow, sparklineHours } from "./metricrow.js";
-import { count, counted, pager } from "./pager.js";
+import { pager } from "./pager.js";
 
 const listedMax = 100_000; // the most that a node lists
 const valuesMax = 100_000; // the most values of a label that a node counts

@@ -3,8 +3,7 @@
 import { now, request, url } from "./api.js";
 import { cardinalityAddress, chartAddress } from "./cardinality.js";
 import { el, every } from "./dom.js";
-import { duration, tags } from "./format.js";
-import { count } from "./pager.js";
+import { count, duration, tags } from "./format.js";
 import { iso } from "./query.js";
 import { sparkline } from "./sparkline.js";
 import { unitOfName, withUnit } from "./unit.js";

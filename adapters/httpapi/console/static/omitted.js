@@ -3,8 +3,8 @@
 
 import { request, url } from "./api.js";
 import { bothEnds, keepsBothEnds } from "./extremes.js";
+import { count } from "./format.js";
 import { isAggregate, isTimeWeighted } from "./functions.js";
-import { count } from "./pager.js";
 import { iso, range } from "./range.js";
 import { aggregateRequest, chartRange, endOf, expandInstant, linesMax } from "./request.js";
 import { groupLabels, quoteLabel, selectorOf } from "./selector.js";

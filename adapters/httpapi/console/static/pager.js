@@ -1,16 +1,9 @@
 // Long lists, a page at a time.
 
 import { el } from "./dom.js";
+import { count } from "./format.js";
 
 export const pageSize = 20;
-
-// count writes a whole number in full. Unless it is exact, it is a lower bound.
-export const count = (n, exact = true) => `${exact ? "" : "at least "}${n.toLocaleString("en-US")}`;
-
-// counted writes a count with its noun: 1 sample, 3,000 series.
-export function counted(n, noun, exact = true) {
-  return `${count(n, exact)} ${noun}${n === 1 || noun.endsWith("s") ? "" : "s"}`;
-}
 
 // pager returns the controls that turn pages, and show(items, page). Both call draw(items of the page, page), where
 // pages count from 0.

@@ -3,7 +3,7 @@
 import { labelValues } from "./choices.js";
 import { complete } from "./complete.js";
 import { el } from "./dom.js";
-import { counted } from "./pager.js";
+import { counted } from "./format.js";
 import { range } from "./query.js";
 import { canRefresh } from "./times.js";
 

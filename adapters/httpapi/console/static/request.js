@@ -3,12 +3,12 @@
 import { now, url } from "./api.js";
 import { isLocal, monthsIn, runsOf, windowAt } from "./calendar.js";
 import { coversRange, followsWindows, isAcrossSeries, isAggregate, isTimeWeighted } from "./functions.js";
+import { keepDigits } from "./longnumber.js";
 import { addsOverTime } from "./queryanalysis.js";
 import { iso, isRelative, range } from "./range.js";
 import { reducerOf } from "./reduce.js";
 import { parseFilter } from "./selector.js";
 import { spacingOf } from "./spacing.js";
-import { keepDigits } from "./sqlrows.js";
 import { averagesEvents, literal, promqlOf } from "./translate.js";
 import { fillVariables, widthOf, windowOf, zoneOf } from "./windows.js";
 import { zoneName } from "./zone.js";

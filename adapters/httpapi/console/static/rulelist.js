@@ -5,8 +5,7 @@ import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice
 import { severityBadge } from "./alertlist.js";
 import { now, request } from "./api.js";
 import { el, every, keepFocus, update } from "./dom.js";
-import { duration, moment, tags } from "./format.js";
-import { counted } from "./pager.js";
+import { counted, duration, moment, tags } from "./format.js";
 import { newRuleAddress, ruleAddress, rulesAddress } from "./rulelinks.js";
 import { apiFolder } from "./rulestore.js";
 

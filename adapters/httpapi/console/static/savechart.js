@@ -2,7 +2,7 @@
 
 import { complete } from "./complete.js";
 import { dialog, el, field } from "./dom.js";
-import { counted } from "./pager.js";
+import { counted } from "./format.js";
 import { address, inWords } from "./query.js";
 import { dashboardAddress, sameChart, savedDashboards, updateDashboard } from "./saved.js";
 

@@ -4,9 +4,8 @@
 import { request, url } from "./api.js";
 import { destinationTable } from "./destinations.js";
 import { el, every } from "./dom.js";
-import { tags } from "./format.js";
+import { count, tags } from "./format.js";
 import { patch } from "./inplace.js";
-import { count } from "./pager.js";
 import { targetTable } from "./targetrows.js";
 
 const rowsAtFirst = { alone: 50, amongOthers: 10 }; // of a job, so that a large one does not bury the next

@@ -2,8 +2,7 @@
 // its threshold.
 
 import { el } from "./dom.js";
-import { duration, moment } from "./format.js";
-import { counted } from "./pager.js";
+import { counted, duration, moment } from "./format.js";
 import { objectionTo } from "./percentage.js";
 import { mostAtOnce, seriesMax } from "./replay.js";
 import { fired } from "./timeline.js";

@@ -3,11 +3,10 @@
 
 import { Chart, noLines } from "./chart.js";
 import { announce, el, keepFocus } from "./dom.js";
-import { moment, number } from "./format.js";
+import { count, counted, moment, number } from "./format.js";
 import { coversRange, isAggregate } from "./functions.js";
 import { legend, values } from "./legend.js";
 import { drawingOf, lookOf } from "./look.js";
-import { count, counted } from "./pager.js";
 import { inWords, isLog, requests, shortly, windowOf, zoneOf } from "./query.js";
 import { reducerOf } from "./reduce.js";
 import { endOf, valueRequests } from "./request.js";
