@@ -307,7 +307,7 @@ lint: lint-js ## run golangci-lint over everything, and lint-js
 CONSOLE = adapters/httpapi/console
 .PHONY: lint-js
 lint-js: # lint and type-check the console's typed modules (needs Debian's eslint and node-typescript)
-	@cd $(CONSOLE) && if grep -Lx '// @ts-check' static/*.js | grep -vxFf .eslintignore; then \
+	@cd $(CONSOLE) && if grep -rLx --include='*.js' '// @ts-check' static | grep -vxFf .eslintignore; then \
 	echo 'these files must begin with "// @ts-check"'; exit 1; fi
 	cd $(CONSOLE) && NODE_PATH=/usr/share/nodejs eslint --format unix static
 	tsc --project $(CONSOLE)

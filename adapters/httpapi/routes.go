@@ -28,6 +28,9 @@ func (s *Server) route() {
 		"/graph":     {Methods: routes.Get(access.Anyone, s.getGraph), Open: true, Quiet: true},
 		"/ui/{file}": {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
 
+		"/ui/{folder}/{file}":             {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
+		"/ui/{folder}/{subfolder}/{file}": {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
+
 		"/openapi.yaml": {Methods: routes.Get(access.Anyone, s.getOpenAPI), Open: true, Quiet: true},
 		"/livez":        {Methods: routes.Get(access.Anyone, liveness("live")), Open: true, Quiet: true},
 		"/readyz":       {Methods: routes.Get(access.Anyone, s.readiness("ready")), Open: true, Quiet: true},

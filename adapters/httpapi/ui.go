@@ -3,6 +3,7 @@ package httpapi
 import (
 	"net/http"
 	"net/url"
+	"path"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/console"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -11,7 +12,7 @@ import (
 
 // getConsole serves a file of the web console. It needs no token: the page prompts for one when it calls the API.
 func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name := vars["file"]
+	name := path.Join(vars["folder"], vars["subfolder"], vars["file"])
 	if name == "" {
 		name = "index.html"
 	}

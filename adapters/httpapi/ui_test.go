@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -22,12 +23,12 @@ func TestConsole(t *testing.T) {
 		headers.Get("Location") != "ui/#/explore?mode=promql&promql=a%2Bb+%3E+1" {
 		t.Errorf("a link to an expression leads to %q (%d)", headers.Get("Location"), code)
 	}
-	for _, path := range []string{"/", "/ui"} {
-		if code, headers, _ := get(path); code != http.StatusFound || headers.Get("Location") != "ui/" {
-			t.Errorf("GET %s: %d to %q, want a relative redirect to the console", path, code, headers.Get("Location"))
+	for _, home := range []string{"/", "/ui"} {
+		if code, headers, _ := get(home); code != http.StatusFound || headers.Get("Location") != "ui/" {
+			t.Errorf("GET %s: %d to %q, want a relative redirect to the console", home, code, headers.Get("Location"))
 		}
 	}
-	references := regexp.MustCompile(`(?:src|href|from|request|URL)[ =(]"(?:\./|/ui/)?([a-z]+\.[a-z]+)"`)
+	references := regexp.MustCompile(`(?:src|href|from|request|URL)[ =(]"([./a-z]*[a-z]\.[a-z]+)"`)
 	seen, todo := map[string]bool{"": true}, []string{""}
 	for len(todo) > 0 {
 		name := todo[0]
@@ -45,8 +46,12 @@ func TestConsole(t *testing.T) {
 			t.Errorf("/ui/%s names another host", name)
 		}
 		for _, m := range references.FindAllStringSubmatch(body, -1) {
-			if !seen[m[1]] {
-				seen[m[1]], todo = true, append(todo, m[1])
+			target, isAbsolute := strings.CutPrefix(m[1], "/ui/")
+			if !isAbsolute {
+				target = path.Join(path.Dir(name), target)
+			}
+			if !seen[target] {
+				seen[target], todo = true, append(todo, target)
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func (u *user) wantNoFinding(body string) {
 
 func matchersRoundTrip(t *testing.T, u *user) {
 	t.Helper()
-	u.module("matchers")
+	u.module("alerts/matchers")
 	u.wantNoFinding(seededRandom(t) + `
 		const text = () => Array.from({ length: random(6) }, () => 'ab ,{}"=!~\\\n.é'[random(14)]).join("");
 		for (let i = 0; i < 2000; i++) {
@@ -55,8 +55,8 @@ func matchersRoundTrip(t *testing.T, u *user) {
 
 func patchKeepsTheFocus(t *testing.T, u *user) {
 	t.Helper()
-	u.module("inplace")
-	u.module("dom")
+	u.module("widgets/inplace")
+	u.module("widgets/dom")
 	u.wantNoFinding(seededRandom(t) + `
 		const root = document.body.appendChild(dom.el("div"));
 		for (let i = 0; i < 500; i++) {

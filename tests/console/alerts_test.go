@@ -198,7 +198,7 @@ func silenceAndExpire(t *testing.T, u *user) {
 	u.counts("4", "")
 
 	// A link of a notification opens a tab that has no token yet.
-	u.module("api")
+	u.module("base/api")
 	u.script("api.setToken('unknown')")
 	u.must(u.page.Go("about:blank"))
 	u.must(u.page.Go(u.node + `/#/silences/new?filter=%7Balertname%3D~%22Hot%7CLater%22%7D`))
@@ -216,7 +216,7 @@ func silenceAndExpire(t *testing.T, u *user) {
 
 func alertsWithLesserTokens(t *testing.T, u *user) {
 	t.Helper()
-	u.module("api")
+	u.module("base/api")
 	defer u.script("sessionStorage.clear()")
 	u.script("api.setToken('viewer-token-0123456789')")
 	u.visit("#/alerts?view=silences&find=machine")

@@ -205,7 +205,7 @@ func (u *user) saveUnchanged(name, condition string) {
 // chartsAt returns the panels that the built-in dashboards show for a time range, and the charts of Explore.
 func (u *user) chartsAt(span string) (charts []chartAlert) {
 	u.t.Helper()
-	u.module("builtin")
+	u.module("dashboards/builtin")
 	sizes, err := browser.Evaluate[[]struct {
 		Name   string `json:"name"`
 		Panels int    `json:"panels"`

@@ -59,7 +59,7 @@ type drawnChart struct {
 func (u *user) draw(search, mode string) (chart drawnChart) {
 	u.t.Helper()
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.drawn = undefined, (async (search, mode) => {
-		const modules = ["query", "run", "translate"].map((name) => import("./" + name + ".js"));
+		const modules = ["query", "run", "translate"].map((name) => import("./query/" + name + ".js"));
 		const [query, run, translate] = await Promise.all(modules);
 		let chart = query.read(search);
 		let result = await run.runQueries(chart);

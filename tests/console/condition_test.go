@@ -50,8 +50,8 @@ func conditionOfChart(t *testing.T, u *user) {
 	u.write("[name=expr]", "0.1 > fill")
 	u.seeSaved("0.1 > fill")
 
-	u.module("chartrule")
-	u.module("query")
+	u.module("alerts/chartrule")
+	u.module("query/query")
 	f := func(promql, want string) {
 		t.Helper()
 		chart := "mode=promql&promql=" + url.QueryEscape(promql)
@@ -142,8 +142,8 @@ func failingAnalysis(t *testing.T, u *user) {
 	t.Helper()
 	u.visit(inPromQL + "vector(1)&span=1h")
 	u.see("a value each")
-	u.module("run")
-	u.module("query")
+	u.module("query/run")
+	u.module("query/query")
 	u.script(`window.realFetch = fetch; window.fetch = async (address, options) =>
 		(String(address).includes("analyze_query") ? new Response("", {status: 404}) : realFetch(address, options))`)
 	f := func(promql, want string) {

@@ -95,7 +95,7 @@ func exploreWithTheMouse(t *testing.T, u *user) {
 
 func helpForFunctions(t *testing.T, u *user) {
 	t.Helper()
-	u.module("promql")
+	u.module("promql/promql")
 	list, err := browser.Evaluate[string](u.page, "JSON.stringify(Object.keys(promql.functions))")
 	u.must(err)
 	var got, want []string

@@ -89,8 +89,8 @@ func TestALineKeepsItsColour(t *testing.T) {
 // axes compares the labels of axes, linear and logarithmic.
 func axes(t *testing.T, u *user) {
 	t.Helper()
-	u.module("scale")
-	u.module("unit")
+	u.module("chart/scale")
+	u.module("base/unit")
 	f := func(call, ticks string) {
 		t.Helper()
 		got, err := browser.Evaluate[string](u.page, "scale."+call+".ticks.join(' ')")

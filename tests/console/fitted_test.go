@@ -113,7 +113,7 @@ func histogramAsQuantile(u *user, _ *node.Process) {
 			time.Now().Add(time.Duration(i-10)*time.Minute).UnixNano(), 100*i))
 	}
 	u.expected = []string{"/metrics/wait_seconds"} // 404, since it has no number
-	u.module("api")
+	u.module("base/api")
 	u.wantResolved(`api.request("/v1/metrics", {method: "POST", body: {resourceMetrics: [{scopeMetrics: [{metrics: [
 		{name: "wait", unit: "s", exponentialHistogram: {aggregationTemporality: 2, dataPoints: [`+
 		strings.Join(points, ",")+`]}}]}]}]}}).then(() => "stored")`, "stored")

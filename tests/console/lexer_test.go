@@ -62,7 +62,7 @@ func lexerProperties(t *testing.T, u *user) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
-	u.module("lexer")
+	u.module("promql/lexer")
 	const count = 300
 	noise, valid, metrics := make([]string, count), make([]string, count), make([][]string, count)
 	for i := range count {

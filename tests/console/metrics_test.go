@@ -88,7 +88,7 @@ func TestMetrics(t *testing.T) {
 		deleteOddSeries(t, u, p.NewClient(1))
 	})
 	u.run("a token without the scope is told so", func(_ *testing.T, u *user) {
-		u.module("api")
+		u.module("base/api")
 		u.await(fmt.Sprintf("(api.setToken(%q), true)", reader))
 		u.visit("#/metrics?metric=requests_total")
 		u.click("Delete the metric…")
@@ -129,7 +129,7 @@ func deleteOddSeries(t *testing.T, u *user, c *node.Client) {
 	}
 	u.visit("#/metrics?metric=" + url.QueryEscape(name))
 	u.see(label + " has 9 values")
-	u.module("deletion")
+	u.module("metrics/deletion")
 	for i, value := range values {
 		selection, err := json.Marshal(map[string]string{"metric": name, "label": label, "value": value})
 		u.must(err)

@@ -37,8 +37,8 @@ func (u *user) wantResolved(promise, want string) {
 
 func inferredUnits(t *testing.T, u *user) {
 	t.Helper()
-	u.module("unit")
-	u.module("analysis")
+	u.module("base/unit")
+	u.module("promql/analysis")
 	for promql, want := range map[string]string{
 		"node_boot_time_seconds":                                              "timestamp",
 		"max(backup_last_success_timestamp_seconds) > 0":                      "timestamp",
@@ -69,7 +69,7 @@ func inferredUnits(t *testing.T, u *user) {
 
 func seriesNames(t *testing.T, u *user) {
 	t.Helper()
-	u.module("naming")
+	u.module("query/naming")
 	f := func(series, legend, want string) {
 		t.Helper()
 		u.wantText(fmt.Sprintf(`naming.named([%s].map(({metric = "up", ...labels}) => ({metric, labels})),
@@ -92,7 +92,7 @@ func seriesNames(t *testing.T, u *user) {
 // selectorsOfExpressions puts random selectors into random expressions, and finds them again.
 func selectorsOfExpressions(t *testing.T, u *user) {
 	t.Helper()
-	u.module("selector")
+	u.module("promql/selector")
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))

@@ -144,7 +144,7 @@ func TestOverviewOfAnOutage(t *testing.T) {
 		u.counts("29", "30")
 	})
 	u.run("a request hangs", func(_ *testing.T, u *user) {
-		u.module("api")
+		u.module("base/api")
 		u.await(`(api.request("/hang", {deadline: 0.05}).catch((failure) => { window.code = failure.code; }), true)`)
 		u.await(`window.code === "timeout"`)
 	})

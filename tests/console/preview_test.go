@@ -22,7 +22,7 @@ type states map[int64]rule.State
 // previewStates returns the states that the preview finds, by the label host.
 func previewStates(u *user, g *rule.Group, r *rule.Rule, from, to time.Time) map[string]states {
 	u.t.Helper()
-	u.module("replay")
+	u.module("alerts/replay")
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.replayed = undefined, replay.replay(
 		{ expr: %q, labels: {}, pendingFor: %d, keepFiringFor: %d },
 		{ file: %q, name: %q, interval: %d, queryOffset: %d }, { from: %d, to: %d },
@@ -147,8 +147,8 @@ func previewAgreesWithAdvance(t *testing.T, u *user) {
 // previewOfTooMuch has a mock node respond with more series and points than a preview reads.
 func previewOfTooMuch(t *testing.T, u *user) {
 	t.Helper()
-	u.module("replay")
-	u.module("verdict")
+	u.module("alerts/replay")
+	u.module("alerts/verdict")
 	_, err := browser.Evaluate[int](u.page, `{
 		const rule = { expr: "up", labels: {}, pendingFor: 0, keepFiringFor: 0 };
 		const group = { file: "f", name: "g", interval: 60e3, queryOffset: 0 };
@@ -173,8 +173,8 @@ func previewOfTooMuch(t *testing.T, u *user) {
 
 func ruleExpressions(t *testing.T, u *user) {
 	t.Helper()
-	u.module("ruleexpr")
-	u.module("quantity")
+	u.module("promql/ruleexpr")
+	u.module("base/quantity")
 	f := func(call, want string) {
 		t.Helper()
 		got, err := browser.Evaluate[string](u.page, "String({ ...ruleexpr, ...quantity }."+call+")")

@@ -159,7 +159,7 @@ func TestOtherOrigin(t *testing.T) {
 
 func tokenStays(t *testing.T, u *user) {
 	t.Helper()
-	u.module("api")
+	u.module("base/api")
 	f := func(path, want string) {
 		t.Helper()
 		u.await(fmt.Sprintf(`(window.outcome = null, api.request(%s).then(() => "sent", (failure) => failure.code)

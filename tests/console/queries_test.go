@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,11 +16,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// module makes a file of the console a variable of the page.
-func (u *user) module(name string) {
+// module makes a file of the console a variable of the page: base/zone becomes zone.
+func (u *user) module(file string) {
 	u.t.Helper()
+	name := path.Base(file)
 	_, err := browser.Evaluate[int](u.page,
-		fmt.Sprintf("(import('./%s.js').then((m) => { window.%[1]s = m; }), 0)", name))
+		fmt.Sprintf("(import('./%s.js').then((m) => { window.%s = m; }), 0)", file, name))
 	u.must(err)
 	u.await("window." + name + " !== undefined")
 }
@@ -39,8 +41,8 @@ func TestModules(t *testing.T) {
 
 func typedTimes(t *testing.T, u *user) {
 	t.Helper()
-	u.module("moments")
-	u.module("zone")
+	u.module("base/moments")
+	u.module("base/zone")
 	now := time.Date(2026, 12, 24, 9, 10, 11, 123e6, time.UTC)
 	texts := []string{
 		"now",

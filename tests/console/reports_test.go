@@ -328,8 +328,8 @@ func exactSQL(t *testing.T, u *user) {
 // windowBounds compares the console's windows with those of /aggregate around changes of the clocks.
 func windowBounds(t *testing.T, u *user) {
 	t.Helper()
-	u.module("calendar")
-	u.module("zone")
+	u.module("base/calendar")
+	u.module("base/zone")
 	for _, name := range []string{"UTC", "Europe/Berlin", "America/Havana", "Australia/Lord_Howe", "Asia/Kolkata"} {
 		location, err := time.LoadLocation(name)
 		u.must(err)
@@ -360,7 +360,7 @@ func windowBounds(t *testing.T, u *user) {
 
 func tableNumbers(t *testing.T, u *user) {
 	t.Helper()
-	u.module("unit")
+	u.module("base/unit")
 	for value, want := range map[string]string{
 		"1635840.55": "1635840.55", "-123456789012.34": "-123456789012.34", "1000.1 + 0.2": "1000.3",
 		"12345.6789": "12345.6789", "1e6 / 3": "333333.33", "10 / 3": "3.33333", "null": "–", "8.4e18": "8.4e18",

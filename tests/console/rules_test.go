@@ -58,7 +58,7 @@ func TestRules(t *testing.T) {
 	u.run("the rule of a chart sees a late sample", lateSample)
 	u.run("expressions", ruleExpressions)
 	u.run("a token that may only read saves nothing", func(_ *testing.T, u *user) {
-		u.module("api")
+		u.module("base/api")
 		u.await(fmt.Sprintf("(api.setToken(%q), true)", reader))
 		u.visit("#/alerts?view=rules&file=api/many&group=g0&rule=A0")
 		u.write("[name=for]", "5m")

@@ -28,7 +28,7 @@ func (u *user) fillPromQL(templates []string, values [][]string) [][]string {
 
 func substitution(t *testing.T, u *user) {
 	t.Helper()
-	u.module("variables")
+	u.module("query/variables")
 	f := func(template, want string, values ...string) {
 		u.t.Helper()
 		if got := u.fillPromQL([]string{template}, [][]string{append([]string{}, values...)})[0][0]; got != want {

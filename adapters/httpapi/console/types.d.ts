@@ -46,6 +46,12 @@ interface TimeRange {
   to: number;
 }
 
+/** A series in the result of a range query. Its times are in seconds. */
+interface RangeSeries {
+  metric: Record<string, string>;
+  values?: [number, string][];
+}
+
 /** A row of an SQL result. */
 type Row = Record<string, unknown>;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { readCondition, writeCondition } from "../../../adapters/httpapi/console/static/chartcondition.js";
+import { readCondition, writeCondition } from "../../../adapters/httpapi/console/static/alerts/chartcondition.js";
 import { seeded } from "./random.mjs";
 
 const minute = 60_000;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { areEvents } from "../../../adapters/httpapi/console/static/events.js";
-import { keepsBothEnds, outermost } from "../../../adapters/httpapi/console/static/extremes.js";
-import { lookAfterEdit, looks } from "../../../adapters/httpapi/console/static/look.js";
+import { areEvents } from "../../../adapters/httpapi/console/static/query/events.js";
+import { keepsBothEnds, outermost } from "../../../adapters/httpapi/console/static/query/extremes.js";
+import { lookAfterEdit, looks } from "../../../adapters/httpapi/console/static/query/look.js";
 import { seeded } from "./random.mjs";
 
 test("orders are events, and a gauge with a stray duplicate is not", (t) => {

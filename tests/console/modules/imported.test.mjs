@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { all, dependentsOf, pick, valuesOf } from "../../../adapters/httpapi/console/static/choices.js";
-import { extract } from "../../../adapters/httpapi/console/static/extract.js";
-import { Layout } from "../../../adapters/httpapi/console/static/layout.js";
-import { tokenize } from "../../../adapters/httpapi/console/static/lexer.js";
-import { mapperOf } from "../../../adapters/httpapi/console/static/mappings.js";
-import { merged } from "../../../adapters/httpapi/console/static/merge.js";
-import { reduced } from "../../../adapters/httpapi/console/static/reduce.js";
-import { withUnit } from "../../../adapters/httpapi/console/static/unit.js";
-import { fillPromQL } from "../../../adapters/httpapi/console/static/variables.js";
+import { all, dependentsOf, pick, valuesOf } from "../../../adapters/httpapi/console/static/dashboards/choices.js";
+import { extract } from "../../../adapters/httpapi/console/static/dashboards/extract.js";
+import { Layout } from "../../../adapters/httpapi/console/static/chart/layout.js";
+import { tokenize } from "../../../adapters/httpapi/console/static/promql/lexer.js";
+import { mapperOf } from "../../../adapters/httpapi/console/static/query/mappings.js";
+import { merged } from "../../../adapters/httpapi/console/static/query/merge.js";
+import { reduced } from "../../../adapters/httpapi/console/static/query/reduce.js";
+import { withUnit } from "../../../adapters/httpapi/console/static/base/unit.js";
+import { fillPromQL } from "../../../adapters/httpapi/console/static/query/variables.js";
 import { seeded } from "./random.mjs";
 
 function fill(template, variable, wanted = [], values = ["a.1", "b"]) {

@@ -3,6 +3,7 @@ package modules
 
 import (
 	"context"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,7 +18,10 @@ func TestModules(t *testing.T) {
 	node := tool.Find(t, "node", "nodejs")
 	// The test cache knows only the directories and variables that this process reads. Of a directory it keeps the
 	// size and time of each file.
-	list(t, "../../../adapters/httpapi/console/static/*.js")
+	visit := func(_ string, _ fs.DirEntry, err error) error { return err }
+	if err := filepath.WalkDir("../../../adapters/httpapi/console/static", visit); err != nil {
+		t.Fatal(err)
+	}
 	seed := os.Getenv("SEED")
 	for _, file := range list(t, "*.test.mjs") {
 		t.Run(file, func(t *testing.T) {

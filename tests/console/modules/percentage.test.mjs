@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { objectionTo, promptFor, scaleOf } from "../../../adapters/httpapi/console/static/percentage.js";
-import { parseQuantity, writeQuantity } from "../../../adapters/httpapi/console/static/quantity.js";
+import { objectionTo, promptFor, scaleOf } from "../../../adapters/httpapi/console/static/promql/percentage.js";
+import { parseQuantity, writeQuantity } from "../../../adapters/httpapi/console/static/base/quantity.js";
 import { seeded } from "./random.mjs";
 
 test("80% is accepted where the scale is known", () => {

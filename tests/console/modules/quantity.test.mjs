@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { parseQuantity, writeQuantity } from "../../../adapters/httpapi/console/static/quantity.js";
-import { unitChoices } from "../../../adapters/httpapi/console/static/unit.js";
+import { parseQuantity, writeQuantity } from "../../../adapters/httpapi/console/static/base/quantity.js";
+import { unitChoices } from "../../../adapters/httpapi/console/static/base/unit.js";
 import { seeded } from "./random.mjs";
 
 test("a threshold is read as it was written, in every unit", (t) => {

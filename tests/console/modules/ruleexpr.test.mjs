@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { leftOperandOf } from "../../../adapters/httpapi/console/static/ruleexpr.js";
+import { leftOperandOf } from "../../../adapters/httpapi/console/static/promql/ruleexpr.js";
 import { seeded } from "./random.mjs";
 
 test("the left operand ends at the outermost and or unless", (t) => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { Layout, totalOf } from "../../../adapters/httpapi/console/static/layout.js";
-import { timeAxis } from "../../../adapters/httpapi/console/static/scale.js";
-import { areasOf, barsOf } from "../../../adapters/httpapi/console/static/shapes.js";
-import { useZone } from "../../../adapters/httpapi/console/static/zone.js";
+import { Layout, totalOf } from "../../../adapters/httpapi/console/static/chart/layout.js";
+import { timeAxis } from "../../../adapters/httpapi/console/static/chart/scale.js";
+import { areasOf, barsOf } from "../../../adapters/httpapi/console/static/chart/shapes.js";
+import { useZone } from "../../../adapters/httpapi/console/static/base/zone.js";
 import { seeded } from "./random.mjs";
 
 const line = (values, more) => ({ values, name: "", unit: "number", step: 10, reach: 10, ...more });

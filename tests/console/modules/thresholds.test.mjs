@@ -3,7 +3,7 @@ import test from "node:test";
 
 import {
   boundariesOf, levelOf, levels, parseThresholds, writeThresholds,
-} from "../../../adapters/httpapi/console/static/thresholds.js";
+} from "../../../adapters/httpapi/console/static/query/thresholds.js";
 import { seeded } from "./random.mjs";
 
 test("a step applies from its number on", () => {

@@ -1,20 +1,20 @@
 // The frame around the pages: which one is shown, the header, the theme and the token.
 
-import { forgetToken, isSignedIn, now, setToken } from "./api.js";
-import { announce, dialog, el, field } from "./dom.js";
-import { alerts } from "./alerts.js";
-import { cluster } from "./cluster.js";
-import { dashboards } from "./dashboards.js";
-import { explore } from "./explore.js";
+import { forgetToken, isSignedIn, now, setToken } from "./base/api.js";
+import { preferredZone, useZone } from "./base/zone.js";
+import { announce, dialog, el, field } from "./widgets/dom.js";
+import { refresh, status, watch } from "./widgets/status.js";
+import { cluster } from "./cluster/cluster.js";
+import { queries } from "./cluster/queries.js";
+import { targets } from "./cluster/targets.js";
+import { metrics } from "./metrics/metrics.js";
+import { dashboards } from "./dashboards/dashboards.js";
+import { alerts } from "./alerts/alerts.js";
+import { silenceLink } from "./alerts/silences.js";
+import { explore } from "./explore/explore.js";
 import { showStatus } from "./header.js";
-import { metrics } from "./metrics.js";
 import { showOutage } from "./outage.js";
 import { overview } from "./overview.js";
-import { queries } from "./queries.js";
-import { silenceLink } from "./silences.js";
-import { refresh, status, watch } from "./status.js";
-import { targets } from "./targets.js";
-import { preferredZone, useZone } from "./zone.js";
 
 const pages = { overview, explore, dashboards, metrics, alerts, targets, cluster, queries };
 const titleOf = (name) => name[0].toUpperCase() + name.slice(1);

@@ -1,13 +1,13 @@
 // @ts-check
 // The charts of the Overview page: a few metrics, for which nobody has to build a dashboard.
 
-import { request } from "./api.js";
-import { el } from "./dom.js";
-import { hasDates, isRecent, wholeRange, withQuantiles, youngRange } from "./fit.js";
-import { functionFor, newFunction } from "./functions.js";
-import { loadPanels, Panel } from "./panel.js";
-import { isForbidden, poll } from "./status.js";
-import { preferredZone, useZone } from "./zone.js";
+import { request } from "./base/api.js";
+import { preferredZone, useZone } from "./base/zone.js";
+import { hasDates, isRecent, wholeRange, withQuantiles, youngRange } from "./query/fit.js";
+import { functionFor, newFunction } from "./query/functions.js";
+import { el } from "./widgets/dom.js";
+import { isForbidden, poll } from "./widgets/status.js";
+import { loadPanels, Panel } from "./dashboards/panel.js";
 
 const span = "1d";
 const chartsMax = 3;

@@ -1,6 +1,6 @@
 // The counts on the tabs, and the header's badge that sums them up.
 
-import { isForbidden, isTrial, stateOf, status } from "./status.js";
+import { isForbidden, isTrial, stateOf, status } from "./widgets/status.js";
 
 const unknown = { kind: "poor", count: "?" };
 const format = (count) => count.toLocaleString("en");

@@ -1,9 +1,9 @@
 // @ts-check
 // The notice above every page that says which node is down, and what still works.
 
-import { request } from "./api.js";
-import { problemList } from "./cluster.js";
-import { el, update } from "./dom.js";
+import { request } from "./base/api.js";
+import { el, update } from "./widgets/dom.js";
+import { problemList } from "./cluster/cluster.js";
 
 /** @typedef {{ node_id: string, role: string, problems?: { code: string }[] }} Health */
 

@@ -1,19 +1,19 @@
 // The Overview page: firing alerts, targets that are down, the cluster's health, ingest, dashboards and charts.
 
-import { request, url } from "./api.js";
-import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
-import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost } from "./alerthosts.js";
-import { naturalOrder, severityBadge, severityRank } from "./alertlist.js";
-import { clusterFacts, problemList } from "./cluster.js";
-import { availableBuiltIn } from "./dashboards.js";
-import { el, every, facts, update } from "./dom.js";
-import { number } from "./format.js";
+import { request, url } from "./base/api.js";
+import { number } from "./base/format.js";
+import { el, every, facts, update } from "./widgets/dom.js";
+import { newRuleAddress } from "./widgets/rulelinks.js";
+import { isForbidden, isTrial, poll, stateOf, status, watch } from "./widgets/status.js";
+import { clusterFacts, problemList } from "./cluster/cluster.js";
+import { firstSample, hasMetrics, waysIn } from "./cluster/start.js";
+import { availableBuiltIn } from "./dashboards/dashboards.js";
+import { HostTable } from "./dashboards/hosttable.js";
+import { fetchDelivery, noReceiverNotice } from "./alerts/alertdelivery.js";
+import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost } from "./alerts/alerthosts.js";
+import { naturalOrder, severityBadge, severityRank } from "./alerts/alertlist.js";
+import { matchersOf, writeMatchers } from "./alerts/matchers.js";
 import { glance } from "./glance.js";
-import { HostTable } from "./hosttable.js";
-import { matchersOf, writeMatchers } from "./matchers.js";
-import { newRuleAddress } from "./rulelinks.js";
-import { firstSample, hasMetrics, waysIn } from "./start.js";
-import { isForbidden, isTrial, poll, stateOf, status, watch } from "./status.js";
 
 const rowsMax = 8; // of a list; its page has the others
 const count = (n) => n.toLocaleString("en");

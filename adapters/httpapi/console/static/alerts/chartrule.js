@@ -1,0 +1,133 @@
+// @ts-check
+// Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
+
+import { milliseconds, units } from "../base/format.js";
+import { unitOf } from "../base/unit.js";
+import { metricNames } from "../promql/lexer.js";
+import { parseDuration } from "../promql/ruleexpr.js";
+import { selectorOf } from "../promql/selector.js";
+import { fetchMetadata } from "../query/metadata.js";
+import { addsOverTime, analyzeQuery, comparesSamples } from "../query/queryanalysis.js";
+import { spans } from "../query/range.js";
+import { measureSpacing, spacingOf } from "../query/spacing.js";
+import { averagesSamples, current, promqlOf } from "../query/translate.js";
+import { fillVariables, widthOf, windowOf, windows } from "../query/windows.js";
+import { eventTotal, lookback, overlap, selectorPattern } from "./chartcondition.js";
+
+/**
+ * @typedef {object} Watched
+ * @property {string} expr without variables
+ * @property {string} unit
+ * @property {number} step the milliseconds between the values that the rule must look at to miss none
+ * @property {number} total the milliseconds that each value adds up, or 0 if it is no total
+ * @property {string} kind "totals" of events, which are 0 without any; other values of "events", which have gaps; the
+ *   "samples" of a selector; or "series"
+ * @property {Samples} [samples] for that kind
+ * @property {boolean} [isOperand] whether a comparison can follow expr as it is
+ * @typedef {object} Samples
+ * @property {number} hold the milliseconds for which the last sample of a series counts
+ * @property {number} delay the milliseconds by which a sample may arrive after its timestamp
+ * @property {string} reducer what a rule with "for" compares: "avg" or "last" over range, or "" for the selector
+ * @property {number} range in milliseconds
+ */
+
+const totalWidth = 5 * units.m;
+const datedDelay = 2.5 * units.d; // a row with a plain date arrives by the end of the next day, in any time zone
+const stepMax = 15 * units.s;
+const unscheduledStepMax = 5 * units.s;
+const ofOneSelector = new RegExp(String.raw`^(?:(avg|last)_over_time\()?(${selectorPattern})(?:\[(\w+)\]\))?$`, "s");
+
+/**
+ * watchedOf takes the window that the user chose, or else that of the shortest time range, which has the highest peaks.
+ * @param {Query} chart
+ * @returns {Promise<Watched>}
+ */
+export async function watchedOf(chart) {
+  const promql = chart.promql.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
+  const query = { ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" };
+  const subquery = { ...query, promql: `(${promql}\n)[$__interval:]` }; // depends on the spacing in any case
+  const failure = await measureSpacing(subquery);
+  if (failure !== undefined) throw failure;
+  const analysis = await analyzeQuery(query);
+  const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
+  const { regular } = spacingOf(query);
+  const isEach = query.mode === "form" && query.agg === "series_each";
+  let source = promql;
+  if (query.mode === "form") source = isEach ? lastingValue(query, window) : promqlOf({ ...query, window });
+  const expr = fillVariables(source, query, { step: widthOf(window) });
+  const total = addsOverTime(query, analysis) ? widthOf(window) : 0;
+  const hasGaps = !regular && source.includes("__window") && widthOf(window) < totalWidth;
+  const otherKind = hasGaps && total === 0 ? "events" : "series";
+  const common = {
+    unit: unitOf(chart, analysis),
+    step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
+    total,
+  };
+  const [, reducer = "", selector, range] = ofOneSelector.exec(expr.trim()) ?? [];
+  const isLatest = analysis?.type === "vector" && reducer === "";
+  if (selector !== undefined && (isEach || isLatest)) {
+    const samples = { ...await arrivalsOf(subquery), reducer, range: parseDuration(range) };
+    return { ...common, expr: selector, kind: "samples", samples };
+  }
+  return { ...common, expr, kind: await addsEvents(expr) ? "totals" : otherKind };
+}
+
+/**
+ * lastingValue returns what a rule with "for" compares for each series.
+ * @param {Query} query
+ * @param {string} window
+ */
+function lastingValue(query, window) {
+  const { interval, regular } = spacingOf(query);
+  const isBusy = !regular && interval > 0 && interval < units.m; // its last event does not stand for the others
+  const averages = query.window === "auto" ? isBusy : averagesSamples(query);
+  return averages ? `avg_over_time(${selectorOf(query)}[$__window])` : current({ ...query, window });
+}
+
+/**
+ * arrivalsOf returns the hold and the delay of Samples, in whole minutes.
+ * @param {Query} query
+ */
+async function arrivalsOf(query) {
+  const measured = spacingOf(query).interval > 0 ? query : { ...query, span: "30d" }; // samples may be days apart
+  const failure = await measureSpacing(measured);
+  if (failure !== undefined) throw failure;
+  const { interval, gapMax, regular, jitter, events } = spacingOf(measured);
+  const inMinutes = (/** @type {number} */ ms) => Math.ceil(ms / units.m) * units.m;
+  const hold = Math.max(lookback, inMinutes((gapMax || 2 * lookback) + overlap));
+  // Events with rounded times arrive until the next such time, or a little later.
+  if (interval < units.d) return { hold, delay: Math.max(overlap, events ? inMinutes(1.5 * interval) : 0) };
+  const hasTimesOfDay = regular && jitter && !events; // as from a nightly job, whose next success must resolve at once
+  return { hold: Math.max(hold, inMinutes(interval) + 2 * units.d), delay: hasTimesOfDay ? overlap : datedDelay };
+}
+
+/**
+ * addsEvents reports whether an expression sums or counts the samples of a metric that is not declared a gauge.
+ * @param {string} expr
+ */
+async function addsEvents(expr) {
+  if (!eventTotal.test(expr)) return false;
+  const [metric] = metricNames(expr);
+  return metric === undefined || (await fetchMetadata(undefined, metric))(metric).type !== "gauge";
+}
+
+/**
+ * @param {Query} query
+ * @param {import("../promql/analysis.js").Analysis} [analysis]
+ */
+function automaticWindow(query, analysis) {
+  const finest = windowOf(query);
+  const forSamples = comparesSamples(analysis) ? 4 * spacingOf(query).interval : 0;
+  const least = Math.max(widthOf(finest), forSamples, addsOverTime(query, analysis) ? totalWidth : 0);
+  return windows.find((window) => milliseconds(window) >= least) ?? finest;
+}
+
+/**
+ * stepFor returns a step that meets each sample before the next one replaces it, in whole seconds.
+ * @param {{ interval: number, regular: boolean, jitter: boolean }} spacing
+ */
+function stepFor({ interval, regular, jitter }) {
+  if (interval === 0) return unscheduledStepMax;
+  const step = regular && !jitter ? Math.min(stepMax, interval) : Math.min(unscheduledStepMax, interval / 2);
+  return Math.max(1, Math.floor(step / units.s)) * units.s;
+}

@@ -1,0 +1,207 @@
+// @ts-check
+// The fields for the operator and the threshold of a rule, in the unit of its values. They complete an expression that
+// has no condition, and mirror the comparison at the end of one that has.
+
+import { duration } from "../base/format.js";
+import { notationOf, parseQuantity, writeQuantity } from "../base/quantity.js";
+import { unitOfExpression } from "../base/unit.js";
+import { analyze } from "../promql/analysis.js";
+import { skeleton } from "../promql/lexer.js";
+import { promptFor, scaleOf } from "../promql/percentage.js";
+import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
+import { el, field, options } from "../widgets/dom.js";
+import { eventTotal, writeCondition } from "./chartcondition.js";
+import { operators, summaryOf, updateSummary } from "./rulesummary.js";
+
+/**
+ * @typedef {import("../promql/analysis.js").Analysis} Analysis
+ * @typedef {import("../promql/analysis.js").Comparison} Comparison
+ * @typedef {{ expr: string, for?: string, annotations?: Record<string, string> }} Rule
+ * @typedef {object} Typed
+ * @property {string} operator
+ * @property {string} threshold
+ * @property {import("./rulesummary.js").Summary} summary the last one that was proposed
+ * @typedef {object} Outcome
+ * @property {string} expr to save
+ * @property {Comparison} comparison as the fields have it
+ * @property {boolean} isNeeded whether the rule cannot do without a threshold
+ * @property {string} [advice] undefined if the expression takes no threshold
+ */
+
+export class Condition {
+  /**
+   * @param {import("./chartrule.js").Watched | undefined} chart what the rule is made from
+   * @param {(name: string, change: (text: string) => string) => void} edit changes another field of the form
+   * @param {Typed} typed
+   */
+  constructor(chart, edit, typed = { operator: ">", threshold: "", summary: { text: "", ending: "" } }) {
+    this.chart = chart;
+    this.edit = edit;
+    this.summary = typed.summary;
+    this.leads = false; // the fields were edited after the expression
+    this.mirrors = false;
+    this.operator = el("select", { name: "operator" }, options(Object.entries(operators), typed.operator));
+    this.threshold = el("input", { name: "threshold", autocomplete: "off", value: typed.threshold });
+    this.label = el("span", {}, "Threshold");
+    this.advice = el("p");
+    this.number = el("p", { class: "soft number" });
+    this.saved = el("code");
+    this.fields = el("fieldset", { disabled: true }, this.advice,
+      el("div", { class: "row" }, field("Fire when it is", this.operator), field(this.label, this.threshold)),
+      this.number);
+    this.root = el("div", { class: "threshold" }, this.fields,
+      el("details", {}, el("summary", {}, "The expression that is saved"), this.saved));
+  }
+
+  /** @returns {Typed} */
+  read() {
+    return { operator: this.operator.value, threshold: this.threshold.value, summary: this.summary };
+  }
+
+  /** @param {string} name of the field that the user has changed */
+  noteInput(name) {
+    if (["expr", "operator", "threshold"].includes(name)) this.leads = name !== "expr";
+  }
+
+  /**
+   * apply adapts the fields to a rule. It returns the expression to save, the unit of its values, and the threshold
+   * with its scale. lacking says what the user has yet to enter. It throws if the node cannot analyze the expression.
+   * @param {() => Rule} readRule
+   * @param {number} interval of its group, in milliseconds
+   * @returns {Promise<{ expr: string, unit?: string, scale?: string, threshold?: number, lacking: string }>} a
+   *   recording rule has only a chart's unit
+   */
+  async apply(readRule, interval) {
+    const typed = readRule().expr;
+    const analysis = typed !== "" && "alert" in readRule() ? await analyze(typed) : undefined;
+    const rule = readRule();
+    if (rule.expr !== typed) return this.apply(readRule, interval);
+    this.root.hidden = !("alert" in rule);
+    if (this.root.hidden || analysis === undefined) {
+      this.show("", "", NaN, undefined);
+      return { expr: typed, unit: this.chartOf(typed)?.unit, lacking: "" };
+    }
+    const unit = this.unitOf(rule, analysis);
+    // The summary of a chart's ratio says nothing about an expression that has been edited since.
+    const scale = scaleOf(this.chart?.unit === "ratio" ? { expr: typed } : rule, analysis, unit);
+    if (this.mirrors && !analysis.comparison && !this.leads) this.threshold.value = ""; // it went with the comparison
+    this.mirrors = analysis.comparison !== undefined;
+    const { expr, comparison, isNeeded, advice } = analysis.comparison ?
+      this.mirror(typed, analysis.comparison, scale) : this.complete(rule, analysis, scale, interval);
+    const { threshold } = comparison;
+    this.show(expr, scale, threshold, advice);
+    if (this.chart !== undefined) this.propose(summaryOf(comparison, unit));
+    const lacks = isNeeded && Number.isNaN(threshold);
+    return { expr, unit, scale, threshold, lacking: lacks ? promptFor(this.threshold.value, scale) : "" };
+  }
+
+  /**
+   * An expression is the chart's while only its labels, groups and ranges are edited.
+   * @param {string} expr
+   */
+  chartOf(expr) {
+    const shape = (/** @type {string} */ text) => skeleton(text.replace(/^(\w+)\s+by\s*\([^()]*\)/, "$1"));
+    return this.chart && shape(expr) === shape(this.chart.expr) ? this.chart : undefined;
+  }
+
+  /**
+   * @param {Rule} rule
+   * @param {Analysis} analysis
+   */
+  unitOf({ expr }, analysis) {
+    const chart = this.chartOf(expr) ?? this.chartOf(analysis.comparison?.expr ?? expr);
+    return chart?.unit ?? unitOfExpression(analysis);
+  }
+
+  /**
+   * mirror keeps the fields equal to the comparison in an expression.
+   * @param {string} typed
+   * @param {Comparison} written
+   * @param {string} unit
+   * @returns {Outcome}
+   */
+  mirror(typed, written, unit) {
+    const isEditable = withComparison(typed, written) !== undefined;
+    if (!this.leads || !isEditable) {
+      this.operator.value = written.operator;
+      const text = writeQuantity(written.threshold, unit);
+      if (this.threshold.value !== text) this.threshold.value = text;
+      return { expr: typed, comparison: written, isNeeded: false, advice: isEditable ? "" : undefined };
+    }
+    const threshold = parseQuantity(this.threshold.value, unit);
+    const comparison = { ...written, operator: this.operator.value, threshold };
+    const expr = (!Number.isNaN(threshold) && withComparison(typed, comparison)) || typed;
+    this.edit("expr", () => expr);
+    return { expr, comparison, isNeeded: true, advice: "" };
+  }
+
+  /**
+   * complete adds the fields' comparison to an expression that has none.
+   * @param {Rule} rule
+   * @param {Analysis} analysis
+   * @param {string} unit
+   * @param {number} interval
+   * @returns {Outcome}
+   */
+  complete(rule, analysis, unit, interval) {
+    const chart = this.chartOf(rule.expr);
+    const asks = !analysis.filters || chart !== undefined;
+    if (!asks) this.threshold.value = "";
+    const text = this.threshold.value.trim();
+    const operand = chart?.isOperand && rule.expr === chart.expr ? rule.expr : operandOf(rule.expr, analysis);
+    const comparison = { expr: operand, operator: this.operator.value, threshold: parseQuantity(text, unit) };
+    const isNeeded = text !== "" || (this.chart !== undefined && !analysis.filters);
+    let { expr } = rule;
+    if (chart && isNeeded && interval > 0) {
+      expr = writeCondition(chart, comparison, { interval, pendingFor: parseDuration(rule.for) });
+    } else if (!Number.isNaN(comparison.threshold)) {
+      expr = `${operand} ${comparison.operator} ${comparison.threshold}`;
+    }
+    return { expr, comparison, isNeeded, advice: asks ? this.adviceOn(rule.expr, analysis) : undefined };
+  }
+
+  /** @param {import("./rulesummary.js").Summary} summary */
+  propose(summary) {
+    this.edit("summary", (text) => updateSummary(text, this.summary, summary));
+    this.summary = summary;
+  }
+
+  /**
+   * @param {string} expr
+   * @param {Analysis} analysis
+   */
+  adviceOn(expr, { filters }) {
+    if (this.chart === undefined || filters) return "Without a threshold, each series fires whenever it has a value.";
+    if (this.chart.kind === "totals" && !(this.chartOf(expr) && eventTotal.test(expr))) {
+      return "Unlike the chart's expression, this one does not become 0 when the events stop.";
+    }
+    if (this.chart.samples !== undefined) {
+      if (!this.chartOf(expr)) {
+        return "Unlike the chart's expression, this one is compared as it is written, and only at each evaluation.";
+      }
+      const { hold, delay, reducer, range } = this.chart.samples;
+      const lasting = reducer === "avg" ? `averages of ${duration(range)}` : "the latest value";
+      return `A single sample above or below the threshold fires, if it arrives within ${duration(delay)} of its ` +
+        `timestamp. The last sample counts for ${duration(hold)}. With Pending for, the rule compares ${lasting}.`;
+    }
+    if (this.chart.total === 0 || expr !== this.chart.expr) return "";
+    const empty = this.chart.kind === "totals" ? "it is 0 for each group of the last day" : "there is no alert";
+    return `Each value is the total of the last ${duration(this.chart.total)}. Without samples in that time, ${empty}.`;
+  }
+
+  /**
+   * @param {string} expr
+   * @param {string} unit
+   * @param {number} threshold
+   * @param {string | undefined} advice
+   */
+  show(expr, unit, threshold, advice) {
+    const { symbol, example } = notationOf(unit);
+    this.fields.disabled = advice === undefined;
+    this.advice.textContent = advice ?? "";
+    this.label.textContent = symbol === "" ? "Threshold" : `Threshold (${symbol})`;
+    this.threshold.placeholder = `such as ${example}`;
+    this.number.textContent = Number.isNaN(threshold) ? "" : `The rule compares with ${threshold}.`;
+    this.saved.textContent = expr;
+  }
+}

@@ -1,0 +1,117 @@
+// The tables below the chart: a row for each line, with what is drawn of it, and all values.
+
+import { moment } from "../base/format.js";
+import { inTable } from "../base/unit.js";
+import { el, keepFocus } from "../widgets/dom.js";
+import { lineMark } from "./palette.js";
+
+const rowsAtFirst = 200;
+const namesAtOnce = 6;
+const rowMost = 38; // characters of a name and its values that fit in one row on a phone
+const columns = { name: "Series", min: "Lowest", max: "Highest", avg: "Mean of points", last: "Latest" };
+const numbers = Object.keys(columns).slice(1);
+
+// legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
+// first are listed until a button shows all.
+export function legend(data, chart) {
+  const rows = data.lines.map((line, index) => ({ ...summary(line.values), name: line.name, line, index }));
+  const long = rows.some((row) => numbers.reduce((sum, name) => sum + chart.write(row.line, row[name]).length, row.name.length) > rowMost);
+  const body = el("tbody");
+  const heads = Object.entries(columns).map(([by, label]) => el("th", { scope: "col" }, el("button", { type: "button", class: "plain", onclick: () => sortBy(by) }, label)));
+  const fill = () => {
+    const { by, down } = chart.sorted;
+    heads.forEach((head, i) => head.setAttribute("aria-sort", Object.keys(columns)[i] !== by ? "none" : down ? "descending" : "ascending"));
+    const sorted = rows.toSorted(order(chart.sorted));
+    more.hidden = chart.sorted.all || rows.length <= rowsAtFirst;
+    keepFocus(body, () => body.replaceChildren(...(more.hidden ? sorted : sorted.slice(0, rowsAtFirst)).map((row) => tableRow(row, chart, fill))));
+  };
+  const sortBy = (by) => {
+    chart.sorted = { ...chart.sorted, by, down: chart.sorted.by === by ? !chart.sorted.down : by !== "name" };
+    fill();
+  };
+  const showAll = () => {
+    chart.sorted.all = true;
+    fill();
+    body.rows[rowsAtFirst].querySelector("button").focus();
+  };
+  const more = el("button", { type: "button", class: "quiet", onclick: showAll }, `Show ${(rows.length - rowsAtFirst).toLocaleString("en")} more`);
+  fill();
+  const table = el("table", { class: long ? "legend stacked" : "legend" },
+    el("caption", { class: "unseen" }, "Values of the series as drawn"), el("thead", {}, el("tr", {}, heads)), body);
+  return el("div", {}, notes(data), keepScroll(el("div", { class: "legend-rows" }, table, more), chart));
+}
+
+// notes returns the labels that the names of the lines omit: once, or once for each query.
+function notes({ lines }) {
+  const bySource = new Map(lines.map(({ source, shared }) => [source, shared]));
+  const alike = new Set(bySource.values()).size === 1;
+  const subject = (source) => (alike ? (lines.length === 1 ? "Labels" : "All series") : source);
+  const shared = [...bySource].flatMap(([source, labels]) => (labels ? `${subject(source)}: ${labels}` : []));
+  return [...new Set(shared)].map((text) => el("p", { class: "legend-note" }, text));
+}
+
+// keepScroll gives a list the scroll position of the one that it replaces, once it is in the page.
+function keepScroll(list, chart) {
+  queueMicrotask(() => { list.scrollTop = chart.scrolled; });
+  list.addEventListener("scroll", () => { chart.scrolled = list.scrollTop; });
+  return list;
+}
+
+function order({ by, down }) {
+  const sign = down ? -1 : 1;
+  return (a, b) => sign * (by === "name" ? a.name.localeCompare(b.name, undefined, { numeric: true }) : (a[by] ?? -Infinity) - (b[by] ?? -Infinity));
+}
+
+function summary(values) {
+  const known = values.filter((v) => v !== null);
+  if (known.length === 0) return { min: null, max: null, avg: null, last: null };
+  const min = known.reduce((a, b) => Math.min(a, b));
+  const max = known.reduce((a, b) => Math.max(a, b));
+  const avg = known.reduce((a, b) => a + b / known.length, 0);
+  return { min, max, avg: Math.min(max, Math.max(min, avg)), last: known.at(-1) }; // rounding must not move a constant
+}
+
+function tableRow(row, chart, fill) {
+  const shown = !chart.isHidden(row.line);
+  const toggle = () => {
+    if (shown) chart.hidden.add(row.line.key);
+    else chart.hidden.delete(row.line.key);
+    chart.draw();
+    fill();
+  };
+  const mark = lineMark(el("i", { class: "mark" }), chart.style(row.index));
+  const title = `Show or hide ${row.line.fullName}`;
+  const button = el("button", { type: "button", class: "plain", "aria-pressed": String(shown), onclick: toggle, title },
+    mark, row.name);
+  const [standOut, end] = [() => chart.emphasise(row.index), () => chart.emphasise(null)];
+  return el("tr", { onpointerenter: standOut, onpointerleave: end, onfocusin: (e) => e.target.matches(":focus-visible") && standOut(), onfocusout: end },
+    el("th", { scope: "row" }, button),
+    numbers.map((name) => el("td", { "data-label": name }, chart.write(row.line, row[name]))));
+}
+
+// names tells which line has which colour, where there is no table of them. The list scrolls if it is long, and then
+// starts with the highest peaks, which are what stands out in the chart.
+export function names(data, chart) {
+  const entries = data.lines.map((line, index) => ({ line, index, ...summary(line.values) }));
+  const many = entries.length > namesAtOnce;
+  if (many) entries.sort(order({ by: "max", down: true }));
+  const entry = ({ line, index }) => el("span", {
+    title: line.fullName, onpointerenter: () => chart.emphasise(index), onpointerleave: () => chart.emphasise(null),
+  }, lineMark(el("i", { class: "mark" }), chart.style(index)), line.name);
+  const list = el("div", { class: "name-list", role: "group", "aria-label": `${entries.length} series` },
+    entries.map(entry));
+  return [keepScroll(list, chart), ...notes(data)];
+}
+
+const linesInValues = 100;
+
+// values is a table of every window, the newest first. It has the first lines when there are very many.
+export function values({ times, lines: all }) {
+  const lines = all.slice(0, linesInValues);
+  const row = (time, i) => el("tr", {},
+    el("th", { scope: "row" }, moment(time), lines.some(({ partial }) => partial.includes(time)) && " (partial)"),
+    lines.map((line) => el("td", {}, inTable(line.allValues[i], line.unit, 6))));
+  const table = el("table", {}, el("thead", {}, el("tr", {}, ["Time", ...lines.map((line) => line.name)].map((name) => el("th", { scope: "col" }, name)))),
+    el("tbody", {}, times.map(row).reverse()));
+  return lines.length === all.length ? table : el("div", {}, el("p", { class: "soft" }, `The first ${linesInValues} of ${all.length} series. The CSV file has all.`), table);
+}

@@ -1,0 +1,101 @@
+// The Dashboards page: the list of saved and built-in dashboards, or the one that the URL names.
+
+import { request, url } from "../base/api.js";
+import { counted } from "../base/format.js";
+import { announce, el } from "../widgets/dom.js";
+import { Board } from "./board.js";
+import { createDashboard } from "./boardeditor.js";
+import { importDashboard } from "./boardimport.js";
+import { builtIn } from "./builtin.js";
+import { dashboardAddress, dashboardPath, savedDashboards } from "./saved.js";
+
+// availableBuiltIn returns the built-in dashboards whose metrics exist, each with its address in the console.
+export async function availableBuiltIn(signal) {
+  const selectors = builtIn.map(({ needs }) => ["match[]", needs]);
+  const { data } = await request(url("/api/v1/label/__name__/values", selectors), { signal });
+  return builtIn.filter(({ needs }) => data.includes(needs))
+    .map((dashboard) => ({ ...dashboard, address: `${dashboardAddress(dashboard.name)}&builtin=1` }));
+}
+
+const problem = (text) => el("p", { class: "problem", role: "alert" }, text);
+
+// dashboards shows what the URL names. onUpdate receives a function that shows another URL; the panels of a dashboard
+// stay while only its time range or variables change.
+export function dashboards(main, search, signal, onUpdate) {
+  let shown = null;
+  const show = (next) => {
+    const parameters = new URLSearchParams(next);
+    const key = JSON.stringify([parameters.get("name"), parameters.has("builtin")]);
+    if (shown?.key === key && shown.board !== undefined) {
+      shown.board.show(parameters);
+      return;
+    }
+    shown?.leave.abort();
+    const here = { key, leave: new AbortController() };
+    shown = here;
+    main.replaceChildren(el("p", { class: "note", role: "status" }, "Loading…"));
+    open(main, parameters, here.leave.signal).then((board) => {
+      here.board = board;
+    });
+  };
+  signal.addEventListener("abort", () => shown.leave.abort());
+  show(search);
+  onUpdate(show);
+}
+
+// open shows a dashboard and returns it, or shows the list.
+async function open(main, parameters, signal) {
+  try {
+    if (!parameters.get("name")) return await list(main, signal);
+    const { dashboard, warning } = await find(parameters, signal);
+    signal.throwIfAborted();
+    const board = new Board(dashboard, parameters, signal);
+    main.replaceChildren(board.root);
+    announce(dashboard.name);
+    if (warning !== undefined) main.prepend(problem(warning));
+    return board;
+  } catch (failure) {
+    if (signal.aborted) return undefined;
+    main.replaceChildren(el("h1", {}, parameters.get("name")), problem(failure.message),
+      el("a", { href: "#/dashboards" }, "All dashboards"));
+    return undefined;
+  }
+}
+
+// find returns the dashboard that the URL names. A saved one takes precedence over a built-in one of its name. A
+// built-in one also opens while the saved ones cannot be read: the cluster's is needed most without a leader.
+async function find(parameters, signal) {
+  const name = parameters.get("name");
+  const fallback = builtIn.find((dashboard) => dashboard.name === name);
+  if (fallback === undefined) return { dashboard: await request(dashboardPath(name), { signal }) };
+  if (parameters.has("builtin")) return { dashboard: fallback };
+  try {
+    return { dashboard: (await savedDashboards(signal)).find((dashboard) => dashboard.name === name) ?? fallback };
+  } catch (failure) {
+    if (failure.status === 403) return { dashboard: fallback };
+    return { dashboard: fallback, warning: `This is the built-in one; saved ones cannot be read: ${failure.message}` };
+  }
+}
+
+async function list(main, signal) {
+  const [saved, available] = await Promise.allSettled([savedDashboards(signal), availableBuiltIn(signal)]);
+  signal.throwIfAborted();
+  const section = (title, { value, reason }, none) => el("section", {}, el("h2", {}, title),
+    reason !== undefined ? problem(reason.message) : value.length === 0 ? el("p", { class: "note" }, none) :
+      el("ul", { class: "boards" }, value.map(card)));
+  const needs = builtIn.map(({ name, needs }) => `${name} with ${needs}`).join(", ");
+  const reload = () => open(main, new URLSearchParams(), signal);
+  main.replaceChildren(
+    el("div", { class: "row apart" }, el("h1", {}, "Dashboards"),
+      el("div", { class: "row" },
+        el("button", { type: "button", class: "quiet", onclick: () => importDashboard(reload) }, "Import from Grafana"),
+        el("button", { type: "button", class: "quiet", onclick: () => createDashboard() }, "New dashboard"))),
+    section("Saved", saved, ["There is none yet. Create or import one, or press “Save this chart” in ",
+      el("a", { href: "#/explore" }, "Explore"), "."]),
+    section("Built in", available, `They appear when their metrics exist: ${needs}.`));
+}
+
+function card({ name, address = dashboardAddress(name), charts, variables = [] }) {
+  const facts = [counted(charts.length, "panel"), ...variables.map((v) => `$${v.name}`)];
+  return el("li", {}, el("a", { href: address }, name), el("span", { class: "soft" }, facts.join(" · ")));
+}

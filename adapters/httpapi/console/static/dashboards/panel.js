@@ -1,0 +1,205 @@
+// A panel of a dashboard: lines, a table or a stat. Its title leads to Explore.
+
+import { moment } from "../base/format.js";
+import { zoneName } from "../base/zone.js";
+import { measureExtent, overAllData } from "../query/fit.js";
+import { drawingOf } from "../query/look.js";
+import { address, calendar, dependsOnZone, hasInput, inWords, iso, queries, range, read, shortly } from "../query/query.js";
+import { isOpen, isRelative } from "../query/range.js";
+import { subtitleOf } from "../query/reduction.js";
+import { runInstant, runQueries } from "../query/run.js";
+import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
+import { fillVariables } from "../query/windows.js";
+import { el, keepFocus } from "../widgets/dom.js";
+import { Chart } from "../chart/chart.js";
+import { names } from "../chart/legend.js";
+import { rowsTable } from "../chart/sqlrows.js";
+import { statTiles } from "../chart/stat.js";
+import { instantTable } from "../chart/table.js";
+
+const collator = new Intl.Collator(undefined, { numeric: true });
+
+export class Panel {
+  // saved is { title, questions }. onPoint(time) reports the time under the pointer, or undefined when it leaves.
+  constructor(saved, { onZoom = () => {}, onBack = () => {}, onPoint = () => {} } = {}) {
+    this.saved = saved;
+    this.template = read(saved.questions);
+    this.view = ["stat", "table", "hosts"].includes(this.template.view) ? this.template.view : "lines";
+    // Days and months are what such a panel is about, so it keeps them in any time range, and in their zone.
+    this.window = this.template.window in calendar ? this.template.window : "auto";
+    const zone = new URLSearchParams(saved.questions).get("zone");
+    const keepsZone = this.window !== "auto" || isOpen(this.template) || dependsOnZone(this.template);
+    this.zone = keepsZone && zone !== "local" ? zone : null;
+    this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
+    this.tableState = {};
+    this.link = el("a");
+    this.subtitle = el("span", { class: "soft subtitle" });
+    this.ownRange = el("span", { class: "soft" });
+    this.tools = el("div", { class: "tools" });
+    this.content = el("div", { class: "content" }, el("span", { class: "soft" }, "Loading…"));
+    this.notes = el("div", { class: "notes" });
+    this.root = el("section", { class: `panel as-${this.view}` },
+      el("header", {}, el("h2", { title: saved.description }, this.link), this.subtitle, this.ownRange, this.tools),
+      this.content, this.notes);
+    if (this.view !== "lines") return;
+    this.chart = new Chart({ onZoom, onBack });
+    this.crosshair = el("div", { class: "crosshair", hidden: true });
+    this.chart.root.classList.add("small");
+    this.chart.root.append(this.crosshair);
+    this.chart.root.addEventListener("pointermove", () => onPoint(this.chart.data.times[this.chart.cursor]));
+    this.chart.root.addEventListener("pointerleave", () => onPoint(undefined));
+    this.content.before(this.chart.root);
+  }
+
+  close() {
+    this.chart?.close();
+  }
+
+  // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
+  // keeps the saved one. Until then the panel is dimmed. Its link omits fitted ends, which would be saved as chosen ones.
+  select(chosen, time, fitted) {
+    const chart = time === null ? this.template : { ...this.template, ...time, window: this.window };
+    this.chosen = chosen;
+    this.query = chart;
+    this.failure = null;
+    try {
+      this.query = fillChart(chart, chosen);
+    } catch (failure) {
+      this.failure = failure;
+    }
+    this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
+    this.link.href = address({ ...(fitted?.to ? overAllData(this.query) : this.query), zone: this.zone ?? "local" });
+    this.query = { ...this.query, ...fitted };
+    this.root.classList.add("outdated");
+  }
+
+  // showRange names the panel's time range, for a dashboard whose panels differ in it.
+  showRange(shown) {
+    const { from, to } = range(this.query);
+    const start = this.query.from || `-${this.query.span}`;
+    const endsNow = start.startsWith("-") && isRelative(this.query) && this.query.to === "";
+    const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
+    this.ownRange.textContent = shown && !isOpen(this.query) ? text : "";
+  }
+
+  // load runs the queries over a range in milliseconds. Failures are shown, not thrown, and replace the previous data.
+  async load(shared, signal) {
+    try {
+      if (this.failure !== null) throw this.failure;
+      const { from, to } = isOpen(this.query) ? await this.openRange(signal) : shared;
+      const query = { ...this.query, from: iso(from), to: iso(to), relative: isRelative(this.query) };
+      const result = await (this.view === "lines" ? runQueries : runInstant)(query, signal);
+      if (signal.aborted) return;
+      if (this.saved.title.includes("__")) {
+        this.link.textContent = fillVariables(fillTitle(this.saved.title, this.chosen), result.all[0] ?? query);
+      }
+      const hasData = this.view === "lines" ? this.showLines(query, result) : this.showValues(result);
+      this.subtitle.textContent = hasData ? [query.caption, subtitleOf(result.all)].filter(Boolean).join("; ") : "";
+      this.explain(result, hasData);
+    } catch (failure) {
+      if (signal.aborted) return;
+      this.subtitle.textContent = "";
+      this.fill(null, false);
+      this.explain({ results: [{ failure }] }, false);
+    }
+    this.root.classList.remove("outdated");
+    this.root.ariaBusy = null;
+  }
+
+  // openRange returns the range of the samples, and names its end, so that old values do not pass for current ones.
+  async openRange(signal) {
+    await measureExtent(this.query, signal);
+    signal.throwIfAborted();
+    const ends = range(this.query);
+    this.ownRange.textContent = `${this.query.from ? moment(ends.from) : "all data"} until ${moment(ends.to)}`;
+    return ends;
+  }
+
+  fill(content, hasChart) {
+    if (this.chart !== undefined) this.chart.root.hidden = !hasChart;
+    const { scrollTop } = this.content;
+    keepFocus(this.content, () => this.content.replaceChildren(...[content ?? []].flat()));
+    this.content.classList.toggle("names", hasChart);
+    this.content.scrollTop = scrollTop;
+  }
+
+  showLines(query, { data, rows, span }) {
+    if (!data.lines.some(({ values }) => values.some((value) => value !== null))) {
+      const hasRows = rows?.length > 0; // of an SQL query without a time column
+      this.fill(hasRows ? rowsTable(rows, { ...query, state: this.tableState }) : null, false);
+      return hasRows;
+    }
+    const label = `${this.link.textContent}, ${data.lines.length} lines. Arrow keys read the values; the title leads ` +
+      "to a table of them.";
+    this.chart.root.hidden = false;
+    this.chart.show(data, { ...span, ...drawingOf(query), label });
+    this.mark(undefined); // its position is that of the previous range
+    this.fill(names(data, this.chart), true);
+    return true;
+  }
+
+  showValues({ all, results, rows, sqlRows }) {
+    if (sqlRows?.length > 0) {
+      this.fill(rowsTable(sqlRows, { ...all[0], state: this.tableState }), false);
+      return true;
+    }
+    // Unless a query orders them, series come in any order, and would change places with each refresh.
+    const ordered = results.some((result) => result.ordered);
+    if (!ordered) rows.sort((a, b) => a.query - b.query || collator.compare(a.name, b.name));
+    const columns = all.length === 1 && (!all[0].legend || all[0].legend.includes("{{")) ? [] :
+      all.map((one) => one.legend || shortly(one));
+    const draw = this.view === "stat" ? statTiles : instantTable;
+    this.fill(rows.length > 0 ? draw(rows, { columns, text: all[0].text, state: this.tableState }) : null, false);
+    this.root.classList.toggle("several", rows.length > 1);
+    return rows.length > 0;
+  }
+
+  // explain shows failures and warnings, or that there is no data.
+  explain({ results }, hasData) {
+    const failures = new Set(results.flatMap(({ failure }) => failure?.message ?? []));
+    const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
+    if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
+      warnings.add(`The windows are those of ${zoneName()}. The title leads to those of ${this.zone}.`);
+    }
+    if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");
+    const unknown = undefinedIn(this.template, this.chosen);
+    if (!hasData && unknown.length > 0) warnings.add(`This dashboard has no variable ${unknown.join(" or ")}.`);
+    this.root.classList.toggle("empty", !hasData);
+    this.notes.replaceChildren(
+      ...[...failures].map((text) => el("p", { class: "problem" }, text)),
+      ...(hasData || failures.size > 0 ? [] : [el("p", { class: "note" }, this.template.empty || "No data")]),
+      ...[...warnings].map((text) => el("p", { class: "soft" }, text)));
+  }
+
+  // mark draws the crosshair of another panel at a time, or removes it if that is undefined.
+  mark(time) {
+    const plot = this.chart?.plot;
+    if (plot === undefined) return;
+    const x = plot.x(time);
+    this.crosshair.hidden = this.chart.cursor !== null || !(x >= plot.left && x <= plot.right);
+    Object.assign(this.crosshair.style, { left: `${x}px`, top: `${plot.top}px`, height: `${plot.height}px` });
+  }
+}
+
+const inFlightMax = 4; // queries; more would wait for the browser's six connections and delay the rest of the page
+
+// loadPanels loads panels in their order, with a bounded number of queries in flight; a panel with more runs alone.
+// A relative time range is resolved once, so that all panels that share it show the same time.
+export async function loadPanels(panels, signal) {
+  const timeKey = ({ query: { span, from, to } }) => [span, from, to].join();
+  const ranges = new Map(panels.map((panel) => [timeKey(panel), range(panel.query)]));
+  const running = new Set();
+  let inFlight = 0;
+  panels.forEach((panel) => panel.root.setAttribute("aria-busy", "true"));
+  for (const panel of panels) {
+    while (running.size > 0 && inFlight + panel.cost > inFlightMax) await Promise.race(running);
+    if (signal.aborted) return;
+    inFlight += panel.cost;
+    const done = panel.load(ranges.get(timeKey(panel)), signal).finally(() => {
+      inFlight -= panel.cost;
+      running.delete(done);
+    });
+    running.add(done);
+  }
+  await Promise.all(running);
+}

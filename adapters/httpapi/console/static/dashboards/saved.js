@@ -1,0 +1,42 @@
+// Reads and changes the dashboards that are stored in the cluster.
+
+import { request } from "../base/api.js";
+
+const attemptsMax = 3; // if others change the dashboard concurrently
+
+// dashboardPath returns the path of a dashboard in the API.
+export const dashboardPath = (name) => `/dashboards/${encodeURIComponent(name)}`;
+
+// dashboardAddress returns the address of a dashboard in the console.
+export const dashboardAddress = (name) => `#/dashboards?${new URLSearchParams({ name })}`;
+
+// savedDashboards returns all of them, sorted by name.
+export const savedDashboards = async (signal) => (await request("/dashboards", { signal })).dashboards;
+
+// updateDashboard applies edit to the latest revision of a dashboard, and returns what was stored. edit receives an
+// empty dashboard of revision 0 if there is none, and returns the fields to replace: charts, variables or both. It runs
+// again after a conflict, and throws if its change no longer applies.
+export async function updateDashboard(name, edit) {
+  for (let attempt = 1; ; attempt++) {
+    const latest = (await savedDashboards()).find((d) => d.name === name) ?? { name, revision: 0, charts: [] };
+    const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
+    try {
+      return await request(dashboardPath(name), { method: "PUT", body });
+    } catch (failure) {
+      if (failure.code !== "document_changed" || attempt === attemptsMax) throw failure;
+    }
+  }
+}
+
+// sameChart reports whether two saved charts are equal. Charts have no other identity.
+export const sameChart = (a, b) => a?.title === b.title && a.questions === b.questions && sameRow(a, b);
+
+// rowOf returns the fields that put a chart into a row.
+export const rowOf = ({ row, row_collapsed, row_repeat }) => ({ row, row_collapsed, row_repeat });
+
+export const sameRow = (a, b) => Object.entries(rowOf(a)).every(([name, value]) => b[name] === value);
+
+// indexOfChart returns where a chart that was at index is now, or -1 if somebody changed or removed it.
+export function indexOfChart(charts, chart, index) {
+  return sameChart(charts[index], chart) ? index : charts.findIndex((other) => sameChart(other, chart));
+}

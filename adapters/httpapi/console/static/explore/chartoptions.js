@@ -1,0 +1,121 @@
+// @ts-check
+// The fields of Explore that are rarely needed, and the button Options that reveals them.
+
+import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
+import { isAggregate } from "../query/functions.js";
+import { linesMax, queries, together } from "../query/query.js";
+import { parseThresholds } from "../query/thresholds.js";
+import { complete } from "../widgets/complete.js";
+import { el, field, options } from "../widgets/dom.js";
+import { editThresholds } from "../widgets/thresholdeditor.js";
+import { dayFormat, dayFormats, setDayFormat } from "../chart/csv.js";
+
+/**
+ * @typedef {(chart: Query) => void} Go opens another chart
+ * @typedef {{ target: HTMLInputElement }} Change
+ */
+
+/** @type {(label: string, count: number) => string} */
+const withCount = (label, count) => (count === 0 ? label : `${label} (${count})`);
+
+/**
+ * optionsButton counts the hidden fields that have a value, so that their effect is no surprise.
+ * @param {Query} chart
+ * @param {{ expanded: boolean }} disclosure
+ */
+export function optionsButton(chart, disclosure) {
+  const { top, axis, min, max, thresholds } = chart;
+  const values = [top, axis, min, max, thresholds, ...queries(chart).map(({ legend }) => legend)];
+  const button = el("button", { type: "button", name: "options", class: "quiet" },
+    withCount("Options", values.filter(Boolean).length));
+  button.ariaExpanded = disclosure.expanded;
+  button.addEventListener("click", () => {
+    disclosure.expanded = !disclosure.expanded;
+    button.ariaExpanded = disclosure.expanded;
+  });
+  return button;
+}
+
+/**
+ * @param {Query} chart
+ * @param {Go} go
+ */
+export function optionFields(chart, go) {
+  const isChart = chart.view === "";
+  const select = (/** @type {"top" | "axis"} */ name, /** @type {unknown[]} */ choices) =>
+    el("select", { name, onchange: (/** @type {Change} */ { target }) => go({ ...chart, [name]: target.value }) },
+      options(choices, chart[name]));
+  const days = el("select", { name: "days" }, options(dayFormats, dayFormat()));
+  days.addEventListener("change", () => setDayFormat(days.value));
+  const onclick = () => editThresholds(chart, (thresholds) => go({ ...chart, thresholds }));
+  return el("div", { class: "parts presentation" },
+    field("Zone", zoneInput(chart, go)),
+    legendFields(chart, go),
+    (isChart || queries(chart).some(isAggregate)) && field("Series", select("top", topChoices(chart))),
+    isChart && [
+      field("Axis", select("axis", [["", "linear"], "log"])),
+      field("Axis min", limitInput(chart, "min", go)), field("Axis max", limitInput(chart, "max", go)),
+    ],
+    field("Days in CSV", days),
+    el("button", { type: "button", name: "thresholds", class: "quiet", onclick },
+      withCount("Thresholds", parseThresholds(chart.thresholds).steps.length)));
+}
+
+/** @param {Query} chart */
+function topChoices(chart) {
+  const usual = chart.mode === "sql" ? "as queried" : `up to ${linesMax({ ...chart, top: "" })}`;
+  const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);
+  return chart.view === "" ? [["", usual], ...tops, "all"] : [["", "all"], ...tops];
+}
+
+/**
+ * zoneInput has the name of the time zone in use. This browser remembers the choice.
+ * @param {Query} chart
+ * @param {Go} go
+ */
+function zoneInput(chart, go) {
+  const named = ["UTC", ...zones()].map((text) => ({ text }));
+  const choices = [{ text: "local", note: localZone }, ...named];
+  const onchange = (/** @type {Change} */ { target: input }) => {
+    const name = input.value.trim() || "local";
+    input.setCustomValidity(useZone(name) ? "" : "Write local, UTC, or a name such as Europe/Rome");
+    if (!input.reportValidity()) return;
+    preferZone(name);
+    go({ ...chart, zone: name });
+  };
+  return complete(el("input", { name: "zone", value: zoneName(), onchange }), () => ({ start: 0, choices }));
+}
+
+/**
+ * @param {Query} chart
+ * @param {Go} go
+ */
+function legendFields(chart, go) {
+  const all = queries(chart);
+  return all.map((query, i) => field(all.length === 1 ? "Legend" : `Legend of query ${i + 1}`, el("input", {
+    name: i === 0 ? "legend" : `legend-${i + 1}`,
+    value: query.legend, placeholder: "{{instance}} {{mode}}", spellcheck: "false",
+    onchange: (/** @type {Change} */ { target }) =>
+      go(together(all.map((one) => (one === query ? { ...one, legend: target.value.trim() } : one)))),
+  })));
+}
+
+/**
+ * @param {Query} chart
+ * @param {"min" | "max"} name
+ * @param {Go} go
+ */
+function limitInput(chart, name, go) {
+  const onchange = (/** @type {Change} */ { target: input }) => {
+    const next = { ...chart, [name]: input.value.trim() };
+    input.setCustomValidity(limitsProblem(next));
+    if (input.reportValidity()) go(next);
+  };
+  return el("input", { name, value: chart[name], placeholder: "auto", onchange });
+}
+
+/** @param {Query} chart */
+function limitsProblem({ min, max }) {
+  if (![min, max].every((text) => Number.isFinite(Number(text)))) return "Write a number, such as 0, 99.9 or 2e9";
+  return min !== "" && max !== "" && Number(min) >= Number(max) ? "The minimum must be less than the maximum" : "";
+}

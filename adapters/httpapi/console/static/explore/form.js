@@ -1,0 +1,175 @@
+// The form of the Explore page. Each change produces another URL, which go() opens.
+
+import { unitChoices } from "../base/unit.js";
+import { afterEdit } from "../query/fit.js";
+import { groupedFunctions, isTimeWeighted, newFunction } from "../query/functions.js";
+import { lookAfterEdit } from "../query/look.js";
+import {
+  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
+} from "../query/query.js";
+import { translatedView, translation } from "../query/translate.js";
+import { complete } from "../widgets/complete.js";
+import { el, field, options } from "../widgets/dom.js";
+import { promqlEditor } from "../widgets/editor.js";
+import { patch } from "../widgets/inplace.js";
+import { automaticWindow, times } from "../widgets/times.js";
+import { optionFields, optionsButton } from "./chartoptions.js";
+
+const modes = { form: "Form", promql: "PromQL", sql: "SQL" };
+const holds = [{ text: "15m" }, { text: "1h" }, { text: "1d" }, { text: "forever" }];
+const suggestHolds = () => ({ start: 0, choices: holds });
+
+// form returns the fields for the queries of a chart, with suggestions for them. Fields that are rarely needed appear
+// only while the button Options is pressed, which disclosure.expanded remembers.
+export function form(chart, { suggestions, go, disclosure }) {
+  const all = queries(chart);
+  const rows = all.map((_, i) => {
+    const remove = all.length > 1 && (() => go(together(all.toSpliced(i, 1))));
+    const edit = (next) => {
+      const edited = all.with(i, { ...next, unit: unitAfterEdit(all[i], next) });
+      go({ ...afterEdit(chart, together(edited)), ...lookAfterEdit(all.filter(hasInput), edited.filter(hasInput)) });
+    };
+    return row(chart, i, { suggestions, go: edit, remove });
+  });
+  const add = all.length < queriesMax && all.every(hasInput) && el("button", {
+    type: "button", class: "quiet more", onclick: () => go(together([...all, another(chart)])),
+  }, "Add a query");
+  const buttons = el("div", { class: "buttons" }, add, optionsButton(chart, disclosure));
+  if (all.length === 1) rows[0].append(buttons);
+  return el("form", { class: "query-form", onsubmit: (e) => e.preventDefault() },
+    times(chart, go), rows, all.length > 1 && buttons, optionFields(chart, go));
+}
+
+// updateForm shows the automatic window, and translations that use it, without touching what is being typed.
+export function updateForm(root, chart) {
+  root.querySelector('[name="window"] [value="auto"]')?.replaceChildren(automaticWindow(chart));
+  root.querySelectorAll("[data-part] > .tabs").forEach((tabs, i) => patch(tabs, languageTabs(chart, i)));
+}
+
+// Names are unique in the page, so those of later queries have a number.
+const nameIn = (i) => (text) => (i === 0 ? text : `${text}-${i + 1}`);
+
+// row holds the fields of the chart's query i. go opens the chart with another query in its place.
+function row(chart, i, { suggestions, go, remove }) {
+  const query = queries(chart)[i];
+  const name = nameIn(i);
+  const unit = el("select", { name: name("unit"), onchange: (e) => go({ ...query, unit: e.target.value }) },
+    options([["", "auto"], ...unitChoices], query.unit));
+  const isForm = query.mode === "form";
+  return el("div", { class: "parts", role: "group", "aria-label": `Query ${i + 1}`, "data-part": i },
+    el("div", { class: "tabs", role: "group", "aria-label": "Query language" }, languageTabs(chart, i)),
+    isForm ? choice(query, suggestions, go, name) : text(query, suggestions, go, name),
+    part("unit", "Unit", unit),
+    remove && el("button", {
+      type: "button", class: "quiet remove", onclick: remove, "aria-label": `Remove query ${i + 1}`,
+      title: "Remove this query",
+    }, "×"),
+    isForm && about(query.metric, suggestions),
+    isForm && query.filters.length > 0 && chips(query, go));
+}
+
+function languageTabs(chart, i) {
+  const all = queries(chart);
+  const tab = ([mode, label]) => el("a", {
+    href: address(together(all.with(i, inMode(all[i], mode)))), "aria-current": mode === all[i].mode ? "true" : null,
+  }, label);
+  return Object.entries(modes).map(tab);
+}
+
+// inMode switches the query language, starting from the form's query unless that editor has the user's own text.
+function inMode(query, mode) {
+  const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
+  const next = { ...before, mode };
+  const translates = mode !== "form" && next[mode] === "" && query.metric !== "";
+  if (!translates) return { ...next, unit: unitAfterEdit(before, next) };
+  return { ...next, [mode]: translation(query, mode), unit: unitAfterEdit(before, { ...next, mode: "form" }) };
+}
+
+function choice(query, suggestions, open, called) {
+  const go = (next) => open({ ...next, promql: "", sql: "" }); // the editors start from the new query
+  const change = (name) => (event) => go({ ...query, [name]: event.target.value.trim() });
+  const text = (name, properties, suggest) =>
+    complete(el("input", { name: called(name), value: query[name], onchange: change(name), ...properties }), suggest);
+  const usualFunction = (metric) => functionFor(metric, suggestions.typeOf(metric));
+  const choose = ({ target: { value } }) => {
+    const metric = value.trim();
+    const usual = [usualFunction(query.metric), functionFor(query.metric)];
+    const isUsual = [...usual, ...usual.map((agg) => groupedFunctions.get(agg)), "avg"].includes(query.agg) ||
+      query.agg.startsWith("series_p");
+    go({ ...query, metric, ...newFunction(isUsual ? usualFunction(metric) : query.agg) });
+  };
+  const filter = el("input", {
+    name: called("filter"), placeholder: "tag=value", onchange: (e) => addFilter(e.target, query, go),
+  });
+  const onchange = ({ target: { value } }) =>
+    go({ ...query, ...newFunction(value), by: groupedFunctions.has(value) ? "" : query.by });
+  const agg = el("select", { name: called("agg"), onchange }, options(functions, query.agg));
+  return [
+    part("metric", "Metric", text("metric", { placeholder: "metric", onchange: choose }, suggestions.metrics())),
+    part("function", "Function", agg),
+    isTimeWeighted(query) && part("hold", "Hold", text("hold", { placeholder: "auto" }, suggestHolds)),
+    part("by", "By", text("by", { placeholder: "by tag" }, suggestions.groups(query.metric))),
+    part("where", "Where", complete(filter, suggestions.filters(query.metric))),
+  ];
+}
+
+// about is the line with the type and the help text of a metric.
+function about(metric, suggestions) {
+  const line = el("p", { class: "soft about-metric" });
+  suggestions.loadMetadata().then(() => {
+    const text = suggestions.describe(metric);
+    if (text !== "") line.append(el("span", { title: text }, text));
+  });
+  return line;
+}
+
+// chips are the filters, each of which a click removes.
+function chips(query, go) {
+  const remove = (filter) => go({ ...query, promql: "", sql: "", filters: query.filters.filter((f) => f !== filter) });
+  return el("div", { class: "chips" }, query.filters.map((filter) =>
+    el("button", { type: "button", onclick: () => remove(filter), "aria-label": `Remove ${filter}` }, filter, " ×")));
+}
+
+function part(kind, label, control) {
+  const labelled = field(label, control);
+  labelled.classList.add(kind);
+  return labelled;
+}
+
+// addFilter waits for the rest while only the tag is there.
+function addFilter(input, query, go) {
+  const filter = parseFilter(input.value);
+  input.setCustomValidity(filter !== null || input.value === "" ? "" : "Write host=web-1, host!=web-1 or host=~web-.*");
+  if (filter === null) input.reportValidity();
+  else if (filter.value !== "") go({ ...query, filters: [...query.filters, input.value.trim()] });
+  else input.dispatchEvent(new Event("input"));
+}
+
+// text is the editor for PromQL or SQL. The query runs when the field loses the focus, on Enter in PromQL, and on
+// Ctrl+Enter in SQL, where Enter starts a new line.
+function text(query, suggestions, go, called) {
+  const { mode } = query;
+  const run = () => go({ ...query, [mode]: input.value.trim() });
+  const editor = (mode === "sql" ? sqlEditor : promqlEditor)({
+    name: called(mode), value: query[mode], suggestions, onRun: run,
+  });
+  const input = editor.querySelector("textarea");
+  const initial = input.value.trim(); // with the line breaks of a textarea
+  input.addEventListener("blur", () => {
+    const windowLeft = document.activeElement === input; // to copy the rest of the query, perhaps
+    if (!windowLeft && input.value.trim() !== initial) run();
+  });
+  return [
+    part("expression", mode === "sql" ? "Statement, with $from, $to, $window and $bucket" : "Expression", editor),
+    el("button", { type: "button", class: "run", onclick: run, title: mode === "sql" ? "Ctrl+Enter" : "Enter" }, "Run"),
+  ];
+}
+
+function sqlEditor({ name, value, suggestions, onRun }) {
+  const placeholder = "SELECT time, value FROM cpu_usage WHERE time BETWEEN $from AND $to";
+  const editor = complete(el("textarea", { name, placeholder, rows: 5, class: "sql" }, value), suggestions.sql());
+  editor.addEventListener("keydown", (event) => {
+    if (event.key === "Enter" && !event.defaultPrevented && (event.ctrlKey || event.metaKey)) onRun();
+  });
+  return editor;
+}

@@ -1,0 +1,140 @@
+// The two ways in which Explore shows a result: as lines over time, or as one value for each series. A view says which
+// requests a query needs, runs them, shows the outcome, sums it up in facts, and exports it for a CSV file.
+
+import { count, counted, moment, number } from "../base/format.js";
+import { localZone, zoneName } from "../base/zone.js";
+import { coversRange, isAggregate } from "../query/functions.js";
+import { drawingOf, lookOf } from "../query/look.js";
+import { inWords, isLog, requests, shortly, windowOf, zoneOf } from "../query/query.js";
+import { reducerOf } from "../query/reduce.js";
+import { endOf, valueRequests } from "../query/request.js";
+import { runInstant, runQueries } from "../query/run.js";
+import { announce, el, keepFocus } from "../widgets/dom.js";
+import { Chart, noLines } from "../chart/chart.js";
+import { legend, values } from "../chart/legend.js";
+import { rowsTable } from "../chart/sqlrows.js";
+import { statTiles } from "../chart/stat.js";
+import { instantTable, plainRows } from "../chart/table.js";
+
+const seriesCount = (chart, { length }) =>
+  (lookOf(chart) === "lines" ? counted(length, "line") : `${count(length)} series`);
+
+// otherZone names the zone in use unless it is the browser's, since its field is hidden under Options.
+const otherZone = () => zoneName() !== localZone && `times in ${zoneName()}`;
+
+export class LinesView {
+  requests = requests;
+  run = runQueries;
+  #data = noLines;
+  #rows = null; // of an SQL statement
+  #table = {}; // their order and the number shown
+
+  constructor({ onZoom }) {
+    this.chart = new Chart({ onZoom, onBack: () => history.back() });
+    this.legend = el("div", { class: "scroll" });
+    this.root = el("div", { class: "view" }, this.chart.root, this.legend);
+    this.values = el("details", { ontoggle: () => this.#fillValues() },
+      el("summary", {}, "All values"), el("div", { class: "values" }));
+  }
+
+  close() {
+    this.chart.close();
+  }
+
+  setVisible(visible) {
+    this.root.hidden = this.values.hidden = !visible;
+  }
+
+  // show draws the lines. Rows without times have only the table of all values.
+  show(chart, { data, rows, span }) {
+    [this.#data, this.#rows] = [data, rows];
+    const drawn = data.lines.length > 0 || rows === null;
+    this.chart.root.hidden = this.legend.hidden = !drawn;
+    if (drawn) {
+      this.chart.show(data, { ...span, ...drawingOf(chart), label: this.#describe(chart, span) });
+      keepFocus(this.legend, () => this.legend.replaceChildren(legend(data, this.chart)));
+    } else this.values.open = true;
+    this.#fillValues();
+  }
+
+  #describe(chart, { from, to }) {
+    const title = inWords(chart);
+    const text = `${title}, ${seriesCount(chart, this.#data.lines)} from ${moment(from)} to ${moment(to)} ` +
+      `${zoneName()}${isLog(chart) ? ", on a logarithmic axis" : ""}. Arrow keys read the values, plus and minus zoom.`;
+    if (this.announced !== title) announce(text); // not again at each refresh
+    this.announced = title;
+    return text;
+  }
+
+  #fillValues() {
+    if (!this.values.open) return;
+    const table = this.#rows === null ? values(this.#data) : rowsTable(this.#rows, { unit: "", state: this.#table });
+    this.values.lastChild.replaceChildren(table);
+  }
+
+  facts(chart, { all, rows, data: { times, lines } }) {
+    const partial = new Set(lines.flatMap((line) => line.partial));
+    const ends = [times.length > 1 && partial.has(times[0]) && "first", partial.has(times.at(-1)) && "last"];
+    const zone = zoneOf(chart) === "" ? "" : ` in ${zoneOf(chart)}`;
+    const undrawn = lines.reduce((sum, line) => sum + (line.undrawn ?? 0), 0);
+    const each = [...new Set(all.map(windowOf))].join(" or ");
+    return [
+      (lines.length > 0 || rows === null) && seriesCount(chart, lines),
+      rows === null ? `a value each ${each}${zone}` : counted(rows.length, "row"),
+      zone === "" && otherZone(),
+      all.every(isAggregate) && "all samples",
+      ends.some(Boolean) && `${ends.filter(Boolean).join(" and ")} window partial`,
+      undrawn > 0 && `${number(undrawn)} values are not finite numbers`,
+    ];
+  }
+
+  exported() {
+    return this.#rows ?? this.#data;
+  }
+}
+
+export class InstantView {
+  requests = valueRequests;
+  run = runInstant;
+  root = el("div");
+  #rows = [];
+  #sqlRows = null;
+  #columns = [];
+  #table = {}; // its order and the number of rows shown
+  #chart;
+
+  setVisible(visible) {
+    this.root.hidden = !visible;
+  }
+
+  show(chart, { all, results, rows, sqlRows }) {
+    if (chart !== this.#chart) delete this.#table.shown;
+    this.#chart = chart;
+    this.#rows = rows;
+    this.#sqlRows = sqlRows;
+    this.#columns = all.length === 1 ? [] : all.map(shortly);
+    const failed = results.every(({ failure }) => failure !== undefined);
+    keepFocus(this.root, () => this.root.replaceChildren(failed ? "" : this.#content(chart)));
+  }
+
+  #content(chart) {
+    if (this.#sqlRows !== null) return rowsTable(this.#sqlRows, { ...chart, state: this.#table });
+    if (chart.view === "table") return instantTable(this.#rows, { columns: this.#columns, state: this.#table });
+    const named = (row) => ({ ...row, name: `${this.#columns[row.query]}: ${row.name}` });
+    return statTiles(this.#columns.length === 0 ? this.#rows : this.#rows.map(named), chart);
+  }
+
+  facts(chart, { all, rows, sqlRows }) {
+    const when = (query) =>
+      (coversRange(query) || reducerOf(query) ? "over the time range" : `at ${moment(endOf(query))}`);
+    return [
+      sqlRows === null ? counted(rows.length, "value") : counted(sqlRows.length, "row"),
+      ...new Set(all.filter((query) => query.mode !== "sql").map(when)),
+      otherZone(),
+    ];
+  }
+
+  exported() {
+    return this.#sqlRows ?? plainRows(this.#rows, this.#columns);
+  }
+}

@@ -1,0 +1,153 @@
+// @ts-check
+// Says where a result is not what its reader would take it for: because the function does not suit the samples, or
+// because PromQL or SQL cannot compute what the form does.
+
+import { request, url } from "../base/api.js";
+import { isLocal } from "../base/calendar.js";
+import { duration } from "../base/format.js";
+import { followsWindows, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
+import { isRelative } from "./range.js";
+import { filterParameters } from "./request.js";
+import { measureSpacing, spacingOf } from "./spacing.js";
+import { averagesSamples, hasTranslation, translatedView } from "./translate.js";
+import { calendar, widthOf, windowOf } from "./windows.js";
+
+const ofSteps = ["increase", "rate", "delta"];
+const heldShareMax = 0.1; // as in raftmetrics query
+
+/**
+ * heldCaveat returns a warning if a response rests on series that may have ended, unless the query limits their
+ * time itself.
+ * @param {{held_share?: number}} response
+ * @param {{hold?: string}} query
+ */
+export function heldCaveat({ held_share: share = 0 }, { hold }) {
+  if (share <= heldShareMax || (hold && hold !== "forever")) return undefined;
+  return `${Math.round(100 * share)} % of the time lies after the last sample of a series, and counts with that ` +
+    "value. To stop counting dead devices, set Hold to a little more than the interval of their samples.";
+}
+
+/**
+ * caveatsOf returns the warnings about a query whose spacing has been measured.
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ * @returns {Promise<string[]>}
+ */
+export async function caveatsOf(query, signal) {
+  if (query.mode === "form") return ofForm(query, signal);
+  /** @type {Query} */
+  const form = { ...query, mode: "form" };
+  await measureSpacing(form);
+  const view = translatedView(query);
+  if (view === undefined) return ofOwnWindows(query);
+  if (view !== query.view) return ["This is the form's query for another view. Click its tab to translate it again."];
+  if (!hasTranslation(form)) {
+    const language = query.mode === "sql" ? "SQL" : "PromQL";
+    return [`${language} has no equivalent of ${form.agg}, so this query shows the plain values. Use the form.`];
+  }
+  const reasons = (await differences(query, form, signal)).map((text) => `This differs from the form: ${text}.`);
+  return isAcrossSeries(form) ? [...await ofForm(form, signal), ...reasons] : reasons;
+}
+
+/**
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ */
+async function ofForm(query, signal) {
+  const { agg, metric } = query;
+  const { interval, regular, notCounter, events } = spacingOf(query);
+  if (["series_each", "series_sum", "series_avg"].includes(agg) && await hasDeltas(query, signal)) {
+    return [`${metric} is stored as deltas, and this function takes the running totals of recently active series. ` +
+      "For what happened in each window, choose sum."];
+  }
+  if (notCounter && ["increase", "rate", "series_rate", "series_each_rate"].includes(agg)) {
+    return [`${metric} does not grow like a counter, which ${labelOf(agg)} expects. For events choose sum or count.`];
+  }
+  if (takesEventsForGauge(query)) {
+    const finding = `${metric} has ${events ? "several samples at the same time" : "samples at irregular times"}`;
+    if (agg === "series_each" && query.view === "" && averagesSamples(query)) {
+      return [`${finding}, as events do. Each point is their average; for totals, choose sum or count.`];
+    }
+    return [`${finding}, and this function counts each series once. ` +
+      `To include every event, choose ${agg === "series_each" ? "sum or count" : agg.replace("series_", "")}.`];
+  }
+  if (query.view === "" && takesSamples(query) && regular && widthOf(windowOf(query)) < interval) {
+    return [`The samples are ${duration(interval)} apart. ` +
+      "In shorter windows a value may cover only some of the series."];
+  }
+  return [];
+}
+
+/**
+ * takesEventsForGauge reports whether the form's function is one for gauges, while its samples look like events.
+ * @param {Query} query
+ */
+export function takesEventsForGauge(query) {
+  const { interval, regular, events } = spacingOf(query);
+  const isForGauges = query.mode === "form" && /^series_(each|sum|avg|count)$/.test(query.agg);
+  return isForGauges && (events || (interval > 0 && !regular));
+}
+
+/**
+ * ofOwnWindows warns where a date would be read as the name of a calendar window that it is not.
+ * @param {Query} query
+ */
+function ofOwnWindows(query) {
+  if (query.mode === "sql" && isLocal(windowOf(query)) && /time_bucket\(\s*\$window\s*,\s*time\s*\)/i.test(query.sql)) {
+    return ["time_bucket($window, time) has windows in UTC. For those of your zone write $bucket."];
+  }
+  const trails = query.mode === "promql" && !followsWindows(query) && /\[\$\{?__interval\}?\]/.test(query.promql);
+  if (!trails || query.view !== "" || !(windowOf(query) in calendar)) return [];
+  return [`Each value covers the ${windowOf(query)} before its time. For calendar windows write [$__window].`];
+}
+
+/**
+ * differences returns the reasons why the translation of a form has other results than the form.
+ * @param {Query} query
+ * @param {Query} form
+ * @param {AbortSignal} signal
+ */
+async function differences(query, form, signal) {
+  const { agg } = form;
+  const isChart = query.view === "";
+  const combinesSamples = isAggregate(form) && !ofSteps.includes(agg);
+  const reasons = [];
+  if (query.window !== "auto" && (isChart || isAcrossSeries(form)) && windowOf(query) !== windowOf(form)) {
+    reasons.push(`the window is ${windowOf(query)}, not ${windowOf(form)}`);
+  }
+  if (query.mode === "sql" && combinesSamples) {
+    if (isChart && isRelative(query)) reasons.push("the first window begins at $from, while the form shows all of it");
+    return reasons;
+  }
+  if (isChart && !followsWindows(query)) {
+    reasons.push("values are dated by the end of fixed steps, not by the start of calendar windows");
+  }
+  if (ofSteps.includes(agg)) {
+    reasons.push("PromQL extrapolates from the samples in a range, while the form adds up the exact steps");
+  }
+  if (combinesSamples && !["sum", "count", "avg", "min", "max"].includes(agg)) {
+    reasons.push(`PromQL ${agg.startsWith("p") ? "interpolates" : "computes"} ${agg} for each series by itself`);
+  }
+  if (await needsSingleDeltas(form, signal)) reasons.push("PromQL reads the running totals of these deltas");
+  return reasons;
+}
+
+/**
+ * needsSingleDeltas reports whether the form computes something of deltas for which PromQL has no function.
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ */
+export async function needsSingleDeltas(query, signal) {
+  const translatable = [...ofSteps, "sum", "count", "avg"].includes(query.agg);
+  return query.mode === "form" && isAggregate(query) && !translatable && await hasDeltas(query, signal);
+}
+
+/**
+ * @param {Query} form
+ * @param {AbortSignal} signal
+ */
+async function hasDeltas(form, signal) {
+  const parameters = [["metric", form.metric], ...filterParameters(form), ["tag.__temporality__", "delta"]];
+  const { series = [] } = await request(url("/series", [...parameters, ["limit", 1]]), { signal, also: 404 });
+  return series.length > 0;
+}

@@ -1,0 +1,105 @@
+// Converts query results to the lines of a chart: { times, lines: [{ name, key, labels, values, reach }] }, with null
+// where a time has no value. key is derived from the labels, so it is stable across results. For PromQL, undrawn counts
+// the values that are infinite, NaN or histograms. reach is the usual interval between values in milliseconds, so that
+// a series sampled every five minutes has no gaps in a chart by seconds. allValues also has the values that are not
+// drawn because their times are in a series' omit.
+
+import { isNumber } from "../base/longnumber.js";
+import { whenShown } from "../base/zone.js";
+import { isAggregate } from "./functions.js";
+import { named } from "./naming.js";
+
+// seriesOf converts a response of /aggregate, /api/v1/query_range or /sql to a list of { key, labels, points } with
+// the names of named.
+export function seriesOf(response, query) {
+  if (query.mode === "sql") return named(ofRows(response), query);
+  if (!isAggregate(query)) return named(ofMatrix(response.data.result), query);
+  const groups = response.groups ?? [{ tags: {}, windows: response.windows }];
+  return named(groups.map(({ tags, windows }) => ({
+    labels: tags,
+    key: keyOf(tags),
+    points: windows.map(({ start, aggregations }) => [Date.parse(start), aggregations[query.agg], aggregations.count]),
+  })), query);
+}
+
+// greatest returns the count series with the greatest averages, in their order.
+export function greatest(series, count) {
+  if (series.length <= count) return series;
+  const average = ({ points }) => points.reduce((sum, [, value]) => sum + value, 0) / Math.max(1, points.length);
+  const ranked = series.map((one) => [one, average(one)]).sort(([, a], [, b]) => b - a);
+  const kept = new Set(ranked.slice(0, count).map(([one]) => one));
+  return series.filter((one) => kept.has(one));
+}
+
+function ofMatrix(result) {
+  return result.map(({ metric: { __name__: metric, ...labels }, values = [], histograms = [] }) => {
+    const all = values.map(([time, value]) => [Math.round(time * 1000), Number(value)]);
+    const points = all.filter(([, value]) => Number.isFinite(value));
+    return { metric, labels, key: keyOf(labels), points, undrawn: all.length - points.length + histograms.length };
+  });
+}
+
+const isTime = (value) => typeof value === "string" && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.test(value);
+
+// timeOf takes a time without an offset, as from local_time(), for one of the zone in use, so it is shown as written.
+const timeOf = (text) => (/T[\d:.]+$/.test(text) ? whenShown(Date.parse(`${text}Z`)) : Date.parse(text));
+
+// ofRows makes a series for each numeric column and each combination of strings. The first time column gives the
+// times; without one there is nothing to draw, unless untimed gives a time for all rows.
+export function ofRows(rows, untimed) {
+  const columns = Object.keys(rows[0] ?? {});
+  const has = (test) => columns.filter((c) => rows.some((row) => test(row[c])));
+  const [time] = has(isTime);
+  const numbers = has(isNumber);
+  const strings = has((value) => typeof value === "string" && !isTime(value));
+  const series = new Map();
+  for (const row of rows) {
+    const at = isTime(row[time]) ? timeOf(row[time]) : untimed;
+    if (at === undefined) continue;
+    const labels = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
+    for (const column of numbers) {
+      const key = keyOf(labels, numbers.length > 1 ? column : "");
+      if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [] });
+      series.get(key).points.push([at, row[column] === null ? null : Number(row[column])]);
+    }
+  }
+  return [...series.values()];
+}
+
+// align makes lines of series, which may come from several queries. What else a series has stays with its line.
+export function align(series) {
+  const times = [...new Set(series.flatMap((s) => s.points.map(([time]) => time)))].sort((a, b) => a - b);
+  const position = new Map(times.map((time, i) => [time, i]));
+  const seen = new Map(); // occurrences of each key: PromQL can return several metrics with the same labels
+  const unique = (key) => {
+    seen.set(key, (seen.get(key) ?? 0) + 1);
+    return seen.get(key) === 1 ? key : `${key} ${seen.get(key)}`;
+  };
+  return { times, lines: series.map(({ key, points, omit = [], ...rest }) => {
+    const allValues = new Array(times.length).fill(null);
+    for (const [time, value] of points) allValues[position.get(time)] = value;
+    const values = omit.length === 0 ? allValues : allValues.map((v, i) => (omit.includes(times[i]) ? null : v));
+    const reach = usualStep(times.filter((_, i) => values[i] !== null));
+    return { ...rest, key: unique(key), values, allValues, reach };
+  }) };
+}
+
+function usualStep(times) {
+  const steps = times.slice(1).map((time, i) => time - times[i]).sort((a, b) => a - b);
+  return steps.length === 0 ? 0 : steps[steps.length >> 1];
+}
+
+// valueNear returns the value of a line at time i, or the nearest that still belongs to it; null in a gap. An empty
+// window never gets the value of another.
+export function valueNear({ values, reach, width = reach }, times, i) {
+  const near = (j) => j >= 0 && j < times.length && Math.abs(times[j] - times[i]) <= Math.min(reach, width) / 2;
+  for (let distance = 0; near(i - distance) || near(i + distance); distance++) {
+    const [before, after] = [i - distance, i + distance].map((j) => (near(j) ? values[j] : null));
+    if (before !== null || after !== null) return before ?? after;
+  }
+  return null;
+}
+
+function keyOf(labels, column = "") {
+  return JSON.stringify([...Object.entries(labels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)), column]);
+}

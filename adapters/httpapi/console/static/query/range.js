@@ -1,0 +1,37 @@
+// The time range of a chart.
+
+import { now } from "../base/api.js";
+import { isPeriod } from "../base/calendartime.js";
+import { milliseconds, units } from "../base/format.js";
+import { isMoving, readMoment } from "../base/moments.js";
+
+export const spans = ["15m", "1h", "6h", "1d", "7d", "30d"];
+
+// range returns the time range in milliseconds since 1970. Without a fixed one it ends now. The span "all" has the
+// extent of the samples, once measureExtent has found it.
+export function range(chart) {
+  const { from, to, span } = chart;
+  const at = Math.floor(now());
+  const extent = span === "all" ? { from: 0, ...chart.extent } : {};
+  const end = to === "" ? extent.to ?? at : readMoment(to, at, true);
+  return { from: from === "" ? extent.from ?? end - milliseconds(span) : readMoment(from, at), to: end };
+}
+
+// isOpen reports whether an end of the time range is that of the samples.
+export const isOpen = ({ from, to, span }) => span === "all" && (from === "" || to === "");
+
+// moves reports whether the time range is relative to now.
+export const moves = ({ from, to }) => [from, to].every((text) => text === "" || isMoving(text));
+
+// isRelative reports whether a query starts at an arbitrary time, as with -7d, and not with a date or today.
+export const isRelative = (query) => query.relative ?? (moves({ from: query.from, to: "" }) && !isPeriod(query.from));
+
+export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
+
+// fixed returns the chart for a time range that does not move, no shorter than two seconds.
+export function fixed(chart, from, to) {
+  const middle = (from + to) / 2;
+  const half = Math.max(units.s, (to - from) / 2);
+  const ends = { from: iso(Math.round(middle - half)), to: iso(Math.round(middle + half)) };
+  return { ...chart, ...ends, window: "auto", refresh: "" };
+}

@@ -1,0 +1,66 @@
+// @ts-check
+// Names what a query does to the samples behind each of its values.
+
+import { units } from "../base/format.js";
+import { selectorsIn } from "../promql/selector.js";
+import { coarseInterval } from "./events.js";
+import { isAggregate, labelOf } from "./functions.js";
+import { reducerOf } from "./reduce.js";
+import { spacingOf } from "./spacing.js";
+import { averagesSamples } from "./translate.js";
+import { widthOf, windowOf } from "./windows.js";
+
+const last = "last sample";
+
+/**
+ * impliedReduction returns the function that reduces several samples of a series to one value, if the query does not
+ * name it, and otherwise "". The spacing of the query must have been measured.
+ * @param {Query} query
+ */
+function impliedReduction(query) {
+  const width = query.view === "" ? widthOf(windowOf(query)) : 0;
+  if (query.mode === "promql") {
+    const readsInstants = !query.promql.replace(/"(\\.|[^"\\])*"/g, "").includes("[");
+    return readsInstants && width > units.m && selectorsIn(query.promql).length > 0 ? last : "";
+  }
+  if (query.mode !== "form" || !["series_each", "series_avg", "series_sum"].includes(query.agg)) return "";
+  if (query.agg !== "series_sum" && averagesSamples(query)) return "average";
+  const { interval, regular, events } = spacingOf(query);
+  const mayRepeat = events || interval >= coarseInterval; // also in a series that was not measured
+  return mayRepeat || (interval > 0 && (!regular || width > interval)) ? last : "";
+}
+
+/**
+ * subtitleOf names the functions of a panel's queries, which its title need not do: "sum per 1mo".
+ * @param {Query[]} queries
+ */
+export const subtitleOf = (queries) => listed(queries.map(describe));
+
+/**
+ * reductionsOf is the subtitle for Explore, whose title names the functions that were chosen.
+ * @param {Query[]} queries
+ */
+export const reductionsOf = (queries) => listed(queries.map(describeImplied));
+
+/** @param {string[]} texts one for each query */
+function listed(texts) {
+  if (new Set(texts).size === 1) return texts[0];
+  return texts.flatMap((text, i) => (text === "" ? [] : `query ${i + 1}: ${text}`)).join("; ");
+}
+
+/** @param {Query} query */
+function describe(query) {
+  const chosen = query.mode === "form" && query.agg !== "series_each" ? labelOf(query.agg) : "";
+  if (isAggregate(query)) return query.view === "" ? `${chosen} per ${windowOf(query)}` : chosen;
+  return [describeImplied(query), chosen].filter(Boolean).join(", ");
+}
+
+/** @param {Query} query */
+function describeImplied(query) {
+  const reducer = reducerOf(query);
+  if (reducer !== undefined) return reducer.label;
+  const implied = impliedReduction(query);
+  if (implied === "") return "";
+  if (query.view === "") return `${implied} per ${windowOf(query)}`;
+  return implied === last ? last : `${implied} of the last ${windowOf(query)}`;
+}

@@ -1,0 +1,149 @@
+// Translates the form's query to PromQL and SQL, so that each editor starts from it. The result keeps variables for
+// the window, so it stays right when the time range changes.
+
+import { units } from "../base/format.js";
+import { conditionsOf, groupLabels, quoteLabel, selectorOf } from "../promql/selector.js";
+import { isAcrossSeries, keepsSeries } from "./functions.js";
+import { spacingOf } from "./spacing.js";
+import { promDuration, widthOf, windowOf } from "./windows.js";
+
+const lookback = 5 * units.m; // within which PromQL finds the last sample of a series
+
+const translated = ["avg", "min", "max", "sum", "count", "first", "last", "stddev", "increase", "rate", "delta"];
+
+// hasTranslation reports whether PromQL and SQL have the function of the form's query.
+export const hasTranslation = ({ agg }) =>
+  agg.startsWith("series_") || translated.includes(agg) || quantileOf(agg) !== null;
+
+// plainValues returns the query that stands in for one without a translation.
+const plainValues = (query) => ({ ...query, agg: "series_each", by: "" });
+
+// promqlOf returns the PromQL for the form's query. Where PromQL cannot combine the samples of several series, as for
+// quantiles, each series stays alone.
+export function promqlOf(query) {
+  if (!hasTranslation(query)) return promqlOf(plainValues(query));
+  const { agg } = query;
+  const selector = selectorOf(query);
+  const labels = groupLabels(query).map(quoteLabel).join(", ");
+  const grouping = labels === "" ? "" : ` by (${labels}) `;
+  const across = (operator, inner) => (keepsSeries(query) ? inner : `${operator}${grouping}(${inner})`);
+  const window = query.view && isAcrossSeries(query) ? "$__interval" : "$__window"; // a table has their last value
+  const overWindow = (name) => `${name}(${selector}[${window}])`;
+  const perSecond = (name) => across("sum", `${name}(${selector}[$__rate_interval])`);
+  const wide = isWide(query);
+  switch (agg) {
+    case "series_sum": return across("sum", current(query));
+    case "series_count": return across("count", current(query));
+    case "series_each": case "series_avg":
+      if (staysInWindow(query)) return across("avg", overWindow("avg_over_time"));
+      if (!averagesSamples(query)) return across("avg", current(query));
+      // One sample does not stand for all. Only one operand has the metric's name, which would split each line in two.
+      return `avg${keepsSeries(query) ? " without () " : grouping}(${overWindow("avg_over_time")} or ${current(query)})`;
+    case "series_each_rate": case "series_rate": return perSecond("rate");
+    case "series_p50": case "series_p95": case "series_p99": {
+      const buckets = promqlOf({ ...query, agg: labels ? "series_rate" : "series_each_rate", by: `${query.by},le` });
+      return `histogram_quantile(${quantileOf(agg.replace("series_", ""))}, ${buckets})`;
+    }
+    case "rate": case "increase": case "delta": // which need two samples in their range
+      if (wide || query.view) return across("sum", overWindow(agg));
+      if (agg === "rate") return perSecond("rate");
+      return `${perSecond(agg === "delta" ? "deriv" : "rate")} * $__interval_ms / 1000`;
+    case "avg":
+      return `${across("sum", overWindow("sum_over_time"))} / ${across("sum", overWindow("count_over_time"))}`;
+    case "sum": case "count": return across("sum", overWindow(`${agg}_over_time`));
+    case "min": case "max": return across(agg, overWindow(`${agg}_over_time`));
+    default:
+      if (quantileOf(agg) === null) return overWindow(`${agg}_over_time`);
+      return `quantile_over_time(${quantileOf(agg)}, ${selector}[$__window])`;
+  }
+}
+
+// averagesEvents reports whether a query reads events, and has asked for their average in that case.
+export const averagesEvents = (query) => query.events === "avg" && spacingOf(query).events;
+
+const isWide = (query) => widthOf(windowOf(query)) >= 4 * spacingOf(query).interval;
+
+// staysInWindow reports whether the plain values of a window need no sample from before it. An event counts only in
+// its own window.
+function staysInWindow(query) {
+  const { interval, regular, single } = spacingOf(query);
+  const hasGaps = averagesEvents(query) || (!regular && (interval > 0 || single));
+  return (hasGaps && !query.view) || (isWide(query) && widthOf(windowOf(query)) > lookback);
+}
+
+// averagesSamples reports whether the plain value of a series is the average of a window, and not its last sample.
+export function averagesSamples(query) {
+  const { interval, regular } = spacingOf(query);
+  return staysInWindow(query) || (!regular && interval > 0) || widthOf(windowOf(query)) > Math.max(lookback, interval);
+}
+
+// current returns the expression for the value of each series at a time. A plain selector is best, because it ends a
+// series at its stale marker; but it misses samples that are far apart, or that come in bursts between two steps.
+export function current(query) {
+  const { interval, regular } = spacingOf(query);
+  const width = widthOf(windowOf(query));
+  const needed = regular ? 1.5 * interval : Math.max(4 * interval, width);
+  if (needed <= lookback) return selectorOf(query);
+  return `last_over_time(${selectorOf(query)}[${needed === width ? "$__interval" : promDuration(needed)}])`;
+}
+
+// quantileOf returns 0.95 for p95, and null for other functions.
+function quantileOf(agg) {
+  const match = /^p([\d.]+)$/.exec(agg);
+  return match === null ? null : Number((Number(match[1]) / 100).toPrecision(6));
+}
+
+const inSQL = {
+  ...Object.fromEntries(["avg", "min", "max", "sum", "count"].map((f) => [f, `${f}(value)`])),
+  last: "arg_max(value, time)", first: "arg_min(value, time)", stddev: "stddev_pop(value)",
+};
+
+// sqlOf returns the SQL for the form's query. What takes more than one aggregate function is left to promql().
+export function sqlOf(query) {
+  if (!hasTranslation(query)) return sqlOf(plainValues(query));
+  const { metric, agg, filters } = query;
+  const quantile = quantileOf(agg);
+  const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;
+  const labels = groupLabels(query).map(column);
+  if (value === undefined) {
+    const named = [...(query.view ? [] : ["time"]), ...labels, `value AS ${agg}`];
+    const columns = keepsSeries(query) ? "*" : named.join(", ");
+    const promql = literal(promqlOf(query).replaceAll("$__window", query.view ? "$__range" : "$__interval"));
+    if (query.view) return `SELECT ${columns}\nFROM promql(${promql}, $to)`;
+    return `SELECT ${columns}\nFROM promql(${promql}, $from, $to, $window)\nORDER BY time`;
+  }
+  const conditions = ["time BETWEEN $from AND $to", ...conditionsOf(filters).map(condition)];
+  return `SELECT ${[...(query.view ? [] : ["$bucket AS start"]), ...labels, `${value} AS ${name(agg)}`].join(", ")}
+FROM ${name(metric)}
+WHERE ${conditions.join("\n  AND ")}
+GROUP BY ALL ORDER BY ALL`;
+}
+
+// translation returns the form's query in the language mode.
+export const translation = (query, mode) => (mode === "sql" ? sqlOf : promqlOf)({ ...query, mode: "form" });
+
+// translatedView returns the view for which the text of a query is the form's translation, if it is one.
+export function translatedView(query) {
+  if (query.mode === "form" || query.metric === "") return undefined;
+  return [query.view, "", "table"].find((view) => translation({ ...query, view }, query.mode) === query[query.mode]);
+}
+
+// column returns the column of a tag.
+const column = (key) => name(/^(time|value)$/i.test(key) ? `tag_${key}` : key);
+
+export const literal = (text) => `'${text.replaceAll("'", "''")}'`;
+
+const reserved = /^(all|and|any|as|asc|both|case|cast|check|column|create|default|desc|distinct|do|else|end|except|false|fetch|for|from|grant|group|having|in|into|limit|not|null|offset|on|only|or|order|select|some|table|then|to|true|union|unique|user|using|when|where|window|with)$/i;
+
+// name quotes a name where SQL needs that.
+export function name(text) {
+  return /^[a-z_]\w*$/i.test(text) && !reserved.test(text) ? text : `"${text.replaceAll('"', '""')}"`;
+}
+
+// condition compares as the form does, to which a label that is not set is an empty one.
+function condition({ key, comparison, value }) {
+  const text = literal(value);
+  if (comparison === "=~") return `regexp_full_match(coalesce(${column(key)}, ''), ${text})`;
+  if (value === "") return `${column(key)} IS ${comparison === "=" ? "" : "NOT "}NULL`;
+  return `${column(key)} ${comparison === "=" ? "=" : "IS DISTINCT FROM"} ${text}`;
+}

@@ -1,0 +1,84 @@
+// The window of a query, which is also the step of its chart, and the variables that depend on it.
+
+import { isLocal, monthsIn } from "../base/calendar.js";
+import { milliseconds, units } from "../base/format.js";
+import { zoneName } from "../base/zone.js";
+import { followsWindows, isAggregate } from "./functions.js";
+import { hasBars } from "./look.js";
+import { range } from "./range.js";
+import { spacingOf } from "./spacing.js";
+
+export const windows = "1s 5s 10s 15s 30s 1m 2m 5m 10m 15m 30m 1h 2h 6h 12h 1d 1w".split(" ");
+// calendar are the windows that follow the calendar of the time zone in use, as the axis does, with their usual days.
+export const calendar = { "1d": 1, "1w": 7, "1mo": 30, "1y": 365 };
+
+// Each point has two pixels or more, and bars need more than lines.
+const pointsMax = (query) => Math.min(query.top === "all" || hasBars(query) ? 100 : 400, innerWidth / 2);
+const pointsMin = 60; // below which a chart is not smoothed more than it must be
+const assumedInterval = units.m; // Prometheus' default scrape interval
+
+// windowOf returns the window to query: the selected one, or the smallest that gives few enough points and suits the
+// spacing of the samples. PromQL at fixed steps has no months and years.
+export function windowOf(query) {
+  const isListed = [...windows, query.step].includes(query.window) || (query.window in monthsIn && hasWindows(query));
+  if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
+  const { from, to } = range(query);
+  const spacing = spacingOf(query);
+  const least = (to - from) / pointsMax(query);
+  const fits = (width) => (cutsWindows(query) ? isEven(width, spacing, to - from) : width >= spacing.interval);
+  const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
+  return milliseconds(query.step) > milliseconds(window) ? query.step : window; // the minimum of an imported panel
+}
+
+// hasWindows reports whether the values of a query belong to windows, and not to instants.
+export function hasWindows(query) {
+  return query.mode === "sql" ? /\$bucket\b|time_bucket\(\s*\$window/i.test(query.sql) : followsWindows(query);
+}
+
+// cutsWindows reports whether a query puts each sample into exactly one window. The others look back from each step as
+// far as they need.
+function cutsWindows(query) {
+  if (query.mode === "form") return isAggregate(query);
+  return /\$\{?__(interval|window)|(\$|time_)bucket/i.test(query[query.mode]);
+}
+
+// isEven reports whether windows of a width hold about equally many samples of each series. Unless the samples keep
+// exactly to a schedule that divides the width, a window has one more or one fewer at times, so it needs several.
+// Events at random times have no spacing to suit.
+function isEven(width, { interval, regular, jitter }, span) {
+  if (!regular || (!jitter && width % interval === 0)) return true;
+  return width >= Math.min(4 * interval, Math.max(2 * interval, span / pointsMin));
+}
+
+// widthOf returns the width of a window in milliseconds, roughly for months and years.
+export const widthOf = (window) => (window in calendar ? calendar[window] * units.d : milliseconds(window));
+
+// zoneOf returns the time zone of a query's windows, "" for UTC.
+export function zoneOf(query) {
+  return followsWindows(query) && isLocal(windowOf(query)) ? zoneName() : "";
+}
+
+// promDuration writes milliseconds as PromQL does, rounded up to seconds: 75s, 5m.
+export function promDuration(ms) {
+  const whole = Math.ceil(ms / units.s) * units.s;
+  const letter = ["d", "h", "m", "s"].find((unit) => whole % units[unit] === 0);
+  return `${whole / units[letter]}${letter}`;
+}
+
+// fillVariables replaces Grafana's variables for time in text. $__rate_interval is defined as there: long enough for
+// four samples, and for consecutive steps to overlap by one, so that no increase is missed.
+// $__window is the part of a step that is covered by the time range.
+export function fillVariables(text, query, { step = widthOf(windowOf(query)), covered = step } = {}) {
+  const { from, to } = range(query);
+  const interval = Math.max(spacingOf(query).interval, milliseconds(query.scrape) || 0) || assumedInterval;
+  const values = {
+    interval: step, rate_interval: Math.max(step + interval, 4 * interval), range: to - from, window: covered,
+  };
+  const variable = /\$(\{)?__(rate_interval|interval|range|window)(_ms|_s)?\b(\})?/g;
+  return text.replace(variable, (_, open, name, unit, close = "") => {
+    const ms = values[name];
+    const isExact = ["window", "interval"].includes(name) && ms % units.s !== 0;
+    const value = { _ms: Math.round(ms), _s: isExact ? ms / units.s : Math.round(ms / units.s) }[unit];
+    return `${value ?? (isExact ? `${ms}ms` : promDuration(ms))}${open === undefined ? close : ""}`;
+  });
+}
