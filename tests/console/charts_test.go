@@ -61,11 +61,12 @@ func (u *user) draw(search, mode string) (chart drawnChart) {
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.drawn = undefined, (async (search, mode) => {
 		const modules = ["query", "run", "translate"].map((name) => import("./query/" + name + ".js"));
 		const [query, run, translate] = await Promise.all(modules);
-		let chart = query.read(search);
-		let result = await run.runQueries(chart);
+		let result = await run.runQueries(query.read(search));
+		let [chart] = result.all;
 		if (mode !== "") {
 			chart = {...chart, mode, promql: translate.promqlOf(chart), sql: translate.sqlOf(chart)};
 			result = await run.runQueries(chart);
+			[chart] = result.all;
 		}
 		return {window: query.windowOf(chart), promql: query.expand(chart), failure: result.results[0].failure?.message,
 			values: result.data.lines.flatMap(({values}) => values.filter((value) => value !== null)),

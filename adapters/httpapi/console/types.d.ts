@@ -38,6 +38,32 @@ interface Query {
   extent: Partial<TimeRange>;
   /** Set by a dashboard that has resolved a relative start into from. */
   relative?: boolean;
+  /** Unknown, except in the result of withSpacing. No URL has it. */
+  spacing: Spacing;
+  /** Likewise for the fields of the form, from which the other languages are translated. */
+  formSpacing: Spacing;
+}
+
+/** How far apart the distinct times of a query's samples are. */
+interface Spacing {
+  /** 0 if unknown. */
+  interval: number;
+  /** After this time the next sample of the slowest series is overdue. */
+  gapMax: number;
+  /** Samples come on a schedule. */
+  regular: boolean;
+  /** Their times deviate from that schedule. */
+  jitter: boolean;
+  /** Their values do not look like those of a counter. */
+  notCounter: boolean;
+  /** Equal timestamps are usual in a series. */
+  events: boolean;
+  /** There are several series and none has a second sample, as with a tag for each event. */
+  single?: boolean;
+  /** The samples are native histograms. */
+  histogram?: boolean;
+  /** Why the other fields are unknown or out of date. */
+  failure?: Error;
 }
 
 /** A time range that includes both ends. */

@@ -9,7 +9,7 @@ import { selectorOf } from "../promql/selector.js";
 import { fetchMetadata } from "../query/metadata.js";
 import { addsOverTime, analyzeQuery, comparesSamples } from "../query/queryanalysis.js";
 import { spans } from "../query/range.js";
-import { measureSpacing, spacingOf } from "../query/spacing.js";
+import { measureSpacing, withSpacing } from "../query/spacing.js";
 import { averagesSamples, current, promqlOf } from "../query/translate.js";
 import { fillVariables, widthOf, windowOf, windows } from "../query/windows.js";
 import { eventTotal, lookback, overlap, selectorPattern } from "./chartcondition.js";
@@ -44,13 +44,12 @@ const ofOneSelector = new RegExp(String.raw`^(?:(avg|last)_over_time\()?(${selec
  */
 export async function watchedOf(chart) {
   const promql = chart.promql.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
-  const query = { ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" };
-  const subquery = { ...query, promql: `(${promql}\n)[$__interval:]` }; // depends on the spacing in any case
-  const failure = await measureSpacing(subquery);
-  if (failure !== undefined) throw failure;
+  const query = await withSpacing({ ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" });
+  const subquery = await withSpacing({ ...query, promql: `(${promql}\n)[$__interval:]` }); // has a spacing in any case
+  if (subquery.spacing.failure !== undefined) throw subquery.spacing.failure;
   const analysis = await analyzeQuery(query);
   const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
-  const { regular } = spacingOf(query);
+  const { regular } = query.spacing;
   const isEach = query.mode === "form" && query.agg === "series_each";
   let source = promql;
   if (query.mode === "form") source = isEach ? lastingValue(query, window) : promqlOf({ ...query, window });
@@ -60,7 +59,7 @@ export async function watchedOf(chart) {
   const otherKind = hasGaps && total === 0 ? "events" : "series";
   const common = {
     unit: unitOf(chart, analysis),
-    step: Math.min(stepFor(spacingOf(subquery)), query.window === "auto" ? Infinity : widthOf(window)),
+    step: Math.min(stepFor(subquery.spacing), query.window === "auto" ? Infinity : widthOf(window)),
     total,
   };
   const [, reducer = "", selector, range] = ofOneSelector.exec(expr.trim()) ?? [];
@@ -78,7 +77,7 @@ export async function watchedOf(chart) {
  * @param {string} window
  */
 function lastingValue(query, window) {
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular } = query.spacing;
   const isBusy = !regular && interval > 0 && interval < units.m; // its last event does not stand for the others
   const averages = query.window === "auto" ? isBusy : averagesSamples(query);
   return averages ? `avg_over_time(${selectorOf(query)}[$__window])` : current({ ...query, window });
@@ -89,10 +88,9 @@ function lastingValue(query, window) {
  * @param {Query} query
  */
 async function arrivalsOf(query) {
-  const measured = spacingOf(query).interval > 0 ? query : { ...query, span: "30d" }; // samples may be days apart
-  const failure = await measureSpacing(measured);
+  const { interval, gapMax, regular, jitter, events, failure } =
+    query.spacing.interval > 0 ? query.spacing : await measureSpacing({ ...query, span: "30d" }); // may be days apart
   if (failure !== undefined) throw failure;
-  const { interval, gapMax, regular, jitter, events } = spacingOf(measured);
   const inMinutes = (/** @type {number} */ ms) => Math.ceil(ms / units.m) * units.m;
   const hold = Math.max(lookback, inMinutes((gapMax || 2 * lookback) + overlap));
   // Events with rounded times arrive until the next such time, or a little later.
@@ -117,7 +115,7 @@ async function addsEvents(expr) {
  */
 function automaticWindow(query, analysis) {
   const finest = windowOf(query);
-  const forSamples = comparesSamples(analysis) ? 4 * spacingOf(query).interval : 0;
+  const forSamples = comparesSamples(analysis) ? 4 * query.spacing.interval : 0;
   const least = Math.max(widthOf(finest), forSamples, addsOverTime(query, analysis) ? totalWidth : 0);
   return windows.find((window) => milliseconds(window) >= least) ?? finest;
 }

@@ -8,6 +8,7 @@ import { hasDates, historyOf, measureExtent, withQuantiles } from "../query/fit.
 import { address, dependsOnZone, functionFor, hasInput, inWords, newFunction, queries, read } from "../query/query.js";
 import { isOpen } from "../query/range.js";
 import { reductionsOf } from "../query/reduction.js";
+import { withSpacing } from "../query/spacing.js";
 import { hasTranslation } from "../query/translate.js";
 import { copyButton, el, every, keepFocus } from "../widgets/dom.js";
 import { patch } from "../widgets/inplace.js";
@@ -109,6 +110,7 @@ class Explorer {
     this.view = query.view === "" ? this.lines : this.instant;
     this.fillForm();
     this.fillResult();
+    if (!isOpen(query)) this.fillDerived();
     this.turn.abort();
     this.turn = new AbortController();
     if (this.result.hidden) return;
@@ -139,19 +141,30 @@ class Explorer {
       el("a", { href: address({ ...query, view }), "aria-current": view === query.view ? "true" : null }, label);
     patch(this.tabs, Object.entries(viewLabels).map(tab));
     for (const view of [this.lines, this.instant]) view.setVisible(view === this.view);
-    this.fillDerived(isOpen(query) ? [] : queries(query).filter(hasInput).flatMap((one) => this.view.requests(one)));
+    this.fillAlertLinks();
+    this.fillCommand([]);
   }
 
-  // fillDerived shows what depends on the window, which can change once the spacing of the samples is known.
-  // untranslatable says for each query whether PromQL would compute something else.
-  fillDerived(requests, untranslatable = []) {
-    const all = queries(this.query).filter(hasInput);
+  // fillDerived shows what depends on the spacing of the samples. It does not wait for the result, which may be slow.
+  async fillDerived() {
+    const { query, view } = this;
+    const all = await Promise.all(queries(query).map(withSpacing));
+    if (query !== this.query) return;
+    updateForm(this.form, all);
+    if (this.shown !== query) this.fillCommand(all.filter(hasInput).flatMap((one) => view.requests(one)));
+  }
+
+  fillCommand(requests) {
     patch(this.command, requests.map((one) => curl(one.path, one)).join("\n"));
+  }
+
+  // untranslatable says for each query whether PromQL would compute something else.
+  fillAlertLinks(untranslatable = []) {
+    const all = queries(this.query).filter(hasInput);
     const link = (query, i) => (query.mode === "form" ? hasTranslation(query) : query.mode === "promql") &&
       el("a", { href: chartRuleAddress(query) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
     const advice = ({ metric }) => el("span", { class: "soft" }, `To alert on ${metric}, choose sum, count or avg`);
     patch(this.alertLinks, all.map((query, i) => (untranslatable[i] ? advice(query) : link(query, i))));
-    updateForm(this.form, this.query);
   }
 
   showOutcome(outcome) {
@@ -160,7 +173,7 @@ class Explorer {
     this.incomplete = results.some(({ incomplete }) => incomplete);
     this.csv.disabled = false;
     const warning = (i) => (text, n) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text,
-      n === 0 && sumLink(this.query, i, results[i]));
+      n === 0 && sumLink(outcome.all, i, results[i]));
     patch(this.warnings, results.flatMap(({ warnings }, i) => warnings.map(warning(i))),
       this.incomplete && this.query.mode !== "sql" && el("p", { class: "note" }, "An alert on this covers all series."));
   }
@@ -186,7 +199,7 @@ class Explorer {
       location.replace(address(fitted));
     } else {
       if (dependsOnZone(query)) history.replaceState(null, "", address(query)); // a copied link needs the zone
-      await this.draw();
+      await Promise.all([this.fillDerived(), this.draw()]);
     }
   }
 
@@ -208,7 +221,8 @@ class Explorer {
     }
     const problems = await explain(query, outcome, { form: this.form, suggestions, signal });
     if (signal.aborted) return;
-    this.fillDerived(outcome.results.flatMap(({ requests }) => requests), untranslatable);
+    this.fillCommand(outcome.results.flatMap(({ requests }) => requests));
+    this.fillAlertLinks(untranslatable);
     const responses = outcome.results.flatMap(({ response }) => response ?? []);
     const succeeded = outcome.results.some(({ failure }) => failure === undefined);
     if (succeeded || this.shown !== query) this.showOutcome(outcome); // else it keeps this query's last result

@@ -40,10 +40,11 @@ export function form(chart, { suggestions, go, disclosure }) {
     times(chart, go), rows, all.length > 1 && buttons, optionFields(chart, go));
 }
 
-// updateForm shows the automatic window, and translations that use it, without touching what is being typed.
-export function updateForm(root, chart) {
-  root.querySelector('[name="window"] [value="auto"]')?.replaceChildren(automaticWindow(chart));
-  root.querySelectorAll("[data-part] > .tabs").forEach((tabs, i) => patch(tabs, languageTabs(chart, i)));
+// updateForm shows the automatic window, and translations that use it, without touching what is being typed. all has
+// the queries with their spacing.
+export function updateForm(root, all) {
+  root.querySelector('[name="window"] [value="auto"]')?.replaceChildren(automaticWindow(all[0]));
+  root.querySelectorAll("[data-part] > .tabs").forEach((tabs, i) => patch(tabs, languageTabs(all, i)));
 }
 
 // Names are unique in the page, so those of later queries have a number.
@@ -57,7 +58,7 @@ function row(chart, i, { suggestions, go, remove }) {
     options([["", "auto"], ...unitChoices], query.unit));
   const isForm = query.mode === "form";
   return el("div", { class: "parts", role: "group", "aria-label": `Query ${i + 1}`, "data-part": i },
-    el("div", { class: "tabs", role: "group", "aria-label": "Query language" }, languageTabs(chart, i)),
+    el("div", { class: "tabs", role: "group", "aria-label": "Query language" }, languageTabs(queries(chart), i)),
     isForm ? choice(query, suggestions, go, name) : text(query, suggestions, go, name),
     part("unit", "Unit", unit),
     remove && el("button", {
@@ -68,8 +69,7 @@ function row(chart, i, { suggestions, go, remove }) {
     isForm && query.filters.length > 0 && chips(query, go));
 }
 
-function languageTabs(chart, i) {
-  const all = queries(chart);
+function languageTabs(all, i) {
   const tab = ([mode, label]) => el("a", {
     href: address(together(all.with(i, inMode(all[i], mode)))), "aria-current": mode === all[i].mode ? "true" : null,
   }, label);

@@ -5,17 +5,16 @@ import { takesEventsForGauge } from "../query/caveats.js";
 import { keepsSeries, newFunction } from "../query/functions.js";
 import { lookAfterEdit } from "../query/look.js";
 import { differingKeys } from "../query/naming.js";
-import { address, hasInput, queries, together } from "../query/query.js";
+import { address, together } from "../query/query.js";
 import { el } from "../widgets/dom.js";
 
 /**
  * sumLink returns null unless a query takes events for a gauge. The sum keeps its series apart if all are shown.
- * @param {Query} chart
- * @param {number} index of the query, among those with an input
+ * @param {Query[]} before the queries that have run
+ * @param {number} index of the query
  * @param {{ series: { labels: object }[], incomplete: boolean }} result
  */
-export function sumLink(chart, index, { series, incomplete }) {
-  const before = queries(chart).filter(hasInput);
+export function sumLink(before, index, { series, incomplete }) {
   const query = before[index];
   if (!takesEventsForGauge(query)) return null;
   const by = keepsSeries(query) && !incomplete ? differingKeys(series).join() : query.by;

@@ -75,7 +75,7 @@ export class LinesView {
   facts(chart, { all, rows, data: { times, lines } }) {
     const partial = new Set(lines.flatMap((line) => line.partial));
     const ends = [times.length > 1 && partial.has(times[0]) && "first", partial.has(times.at(-1)) && "last"];
-    const zone = zoneOf(chart) === "" ? "" : ` in ${zoneOf(chart)}`;
+    const zone = zoneOf(all[0]) === "" ? "" : ` in ${zoneOf(all[0])}`;
     const undrawn = lines.reduce((sum, line) => sum + (line.undrawn ?? 0), 0);
     const each = [...new Set(all.map(windowOf))].join(" or ");
     return [

@@ -8,7 +8,7 @@ import { duration } from "../base/format.js";
 import { followsWindows, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
 import { isRelative } from "./range.js";
 import { filterParameters } from "./request.js";
-import { measureSpacing, spacingOf } from "./spacing.js";
+import { asForm } from "./spacing.js";
 import { averagesSamples, hasTranslation, translatedView } from "./translate.js";
 import { calendar, widthOf, windowOf } from "./windows.js";
 
@@ -36,8 +36,7 @@ export function heldCaveat({ held_share: share = 0 }, { hold }) {
 export async function caveatsOf(query, signal) {
   if (query.mode === "form") return ofForm(query, signal);
   /** @type {Query} */
-  const form = { ...query, mode: "form" };
-  await measureSpacing(form);
+  const form = asForm(query);
   const view = translatedView(query);
   if (view === undefined) return ofOwnWindows(query);
   if (view !== query.view) return ["This is the form's query for another view. Click its tab to translate it again."];
@@ -55,7 +54,7 @@ export async function caveatsOf(query, signal) {
  */
 async function ofForm(query, signal) {
   const { agg, metric } = query;
-  const { interval, regular, notCounter, events } = spacingOf(query);
+  const { interval, regular, notCounter, events } = query.spacing;
   if (["series_each", "series_sum", "series_avg"].includes(agg) && await hasDeltas(query, signal)) {
     return [`${metric} is stored as deltas, and this function takes the running totals of recently active series. ` +
       "For what happened in each window, choose sum."];
@@ -83,7 +82,7 @@ async function ofForm(query, signal) {
  * @param {Query} query
  */
 export function takesEventsForGauge(query) {
-  const { interval, regular, events } = spacingOf(query);
+  const { interval, regular, events } = query.spacing;
   const isForGauges = query.mode === "form" && /^series_(each|sum|avg|count)$/.test(query.agg);
   return isForGauges && (events || (interval > 0 && !regular));
 }

@@ -10,7 +10,7 @@ import {
 import { groupedFunctions } from "./functions.js";
 import { calendar, hasInput, hasRange, iso, queries, range, together } from "./query.js";
 import { isOpen } from "./range.js";
-import { measureSpacing, spacingOf } from "./spacing.js";
+import { measureSpacing } from "./spacing.js";
 
 /** @typedef {{from: string, to: string}} Ends of a time range, as in a URL */
 
@@ -203,8 +203,8 @@ export async function historyOf(chart, signal) {
 export async function withQuantiles(chart) {
   const all = queries(chart);
   const plain = all.filter(({ mode, agg }) => mode === "form" && [...groupedFunctions].flat().includes(agg));
-  await Promise.all(plain.map(measureSpacing));
-  const histograms = plain.filter((query) => spacingOf(query).histogram);
+  const spacings = await Promise.all(plain.map(measureSpacing));
+  const histograms = plain.filter((_, i) => spacings[i].histogram);
   if (histograms.length === 0 || chart.view !== "") return null;
   return together(all.map((query) => (histograms.includes(query) ? { ...query, agg: "series_p95" } : query)));
 }

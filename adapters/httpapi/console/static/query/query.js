@@ -8,6 +8,7 @@ import { oneLine } from "../promql/lexer.js";
 import { metricsOf, parseFilter, selectorsInSQL } from "../promql/selector.js";
 import { functionFor, groupedFunctions, labelOf } from "./functions.js";
 import { isOpen, range } from "./range.js";
+import { unmeasured } from "./spacing.js";
 import { hasWindows, widthOf } from "./windows.js";
 
 // Pages import all that concerns a query from here.
@@ -15,7 +16,6 @@ export { functionFor, functions, newFunction } from "./functions.js";
 export { fixed, iso, moves, range, spans } from "./range.js";
 export { expand, instantRequest, linesMax, requests } from "./request.js";
 export { parseFilter } from "../promql/selector.js";
-export { spacingOf } from "./spacing.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
@@ -43,7 +43,7 @@ function readPart(parameters) {
 export function read(search) {
   const parameters = new URLSearchParams(search);
   const also = parameters.getAll("also").slice(0, queriesMax - 1).map((text) => readPart(new URLSearchParams(text)));
-  const query = { ...chartDefaults, ...readPart(parameters), also, extent: {} };
+  const query = { ...chartDefaults, ...readPart(parameters), ...unmeasured, also, extent: {} };
   for (const name of Object.keys(chartDefaults)) query[name] = parameters.get(name) ?? query[name];
   query.hasSpan = parameters.has("span"); // chosen, even if it is the default
   query.zone = parameters.get("zone") ?? preferredZone();

@@ -6,7 +6,6 @@ import { selectorsIn } from "../promql/selector.js";
 import { coarseInterval } from "./events.js";
 import { isAggregate, labelOf } from "./functions.js";
 import { reducerOf } from "./reduce.js";
-import { spacingOf } from "./spacing.js";
 import { averagesSamples } from "./translate.js";
 import { widthOf, windowOf } from "./windows.js";
 
@@ -25,7 +24,7 @@ function impliedReduction(query) {
   }
   if (query.mode !== "form" || !["series_each", "series_avg", "series_sum"].includes(query.agg)) return "";
   if (query.agg !== "series_sum" && averagesSamples(query)) return "average";
-  const { interval, regular, events } = spacingOf(query);
+  const { interval, regular, events } = query.spacing;
   const mayRepeat = events || interval >= coarseInterval; // also in a series that was not measured
   return mayRepeat || (interval > 0 && (!regular || width > interval)) ? last : "";
 }

@@ -9,7 +9,6 @@ import { coversRange, followsWindows, isAcrossSeries, isAggregate, isTimeWeighte
 import { addsOverTime } from "./queryanalysis.js";
 import { iso, isRelative, range } from "./range.js";
 import { reducerOf } from "./reduce.js";
-import { spacingOf } from "./spacing.js";
 import { averagesEvents, literal, promqlOf } from "./translate.js";
 import { fillVariables, widthOf, windowOf, zoneOf } from "./windows.js";
 
@@ -82,7 +81,7 @@ function rangeRequest(query, promql, { start, end, step }) {
 
 // windowRequests evaluates at the last millisecond of each window, where a range of PromQL holds exactly its samples.
 function windowRequests(query) {
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular } = query.spacing;
   const isSampled = isAcrossSeries(query) && regular && !averagesEvents(query);
   const least = isSampled ? Math.ceil(1.5 * interval) : 0; // to have a sample of each series
   const runs = runsOf({ from: chartRange(query).from, to: endOf(query) }, windowOf(query));

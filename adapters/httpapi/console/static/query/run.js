@@ -18,7 +18,7 @@ import { hasInput, linesMax, queries, range, requests, shortly, widthOf, windowO
 import { addsOverTime, analyzeQuery } from "./queryanalysis.js";
 import { reduced, reducerOf } from "./reduce.js";
 import { chartRange, valueRequests } from "./request.js";
-import { measureSpacing, spacingOf } from "./spacing.js";
+import { withSpacing } from "./spacing.js";
 import { levelOf, parseThresholds } from "./thresholds.js";
 import { fillVariables, hasWindows } from "./windows.js";
 
@@ -26,7 +26,7 @@ import { fillVariables, hasWindows } from "./windows.js";
 // (results), the lines with the unit of the first query (data) and their time range (span). For a single SQL query,
 // rows has the response, which may yield no lines.
 export async function runQueries(chart, signal) {
-  const all = await inCommonWindows(queries(chart).filter(hasInput));
+  const all = inCommonWindows(await prepare(chart, signal));
   const results = await Promise.all(all.map((query) => run(query, requests, linesOf, signal)));
   const lines = results.flatMap(({ series }, i) =>
     (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i))));
@@ -37,11 +37,22 @@ export async function runQueries(chart, signal) {
   return { all, results, data, rows, span };
 }
 
+// prepare returns the queries of a chart with all that their requests depend on: the spacing of their samples, and their
+// analysis or why it failed (unanalyzed).
+function prepare(chart, signal) {
+  return Promise.all(queries(chart).filter(hasInput).map(async (query) => {
+    const [measured, analyzed] = await Promise.all([
+      withSpacing(query),
+      analyzeQuery(query, signal).then((analysis) => ({ analysis }), (unanalyzed) => ({ unanalyzed })),
+    ]);
+    return { ...measured, ...analyzed };
+  }));
+}
+
 // inCommonWindows gives the queries of bars and stacks the longest of their automatic windows, so that their values can
 // be compared and added.
-async function inCommonWindows(all) {
+function inCommonWindows(all) {
   if (all.length < 2 || all[0].window !== "auto" || !(hasBars(all[0]) || isStacked(all[0]))) return all;
-  await Promise.all(all.map(measureSpacing));
   const window = all.map(windowOf).reduce((a, b) => (widthOf(b) > widthOf(a) ? b : a));
   return all.map((query) => ({ ...query, window, step: window }));
 }
@@ -51,7 +62,7 @@ async function inCommonWindows(all) {
 // row for each sample, with its time. For the table of a single SQL query, sqlRows has the response. Rows in the
 // unit of the first query have the level that the chart's thresholds give them.
 export async function runInstant(chart, signal) {
-  const all = queries(chart).filter(hasInput);
+  const all = await prepare(chart, signal);
   const results = await Promise.all(all.map((query) => run(query, valueRequests, instantOf, signal)));
   const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit }) => {
     const withName = metric === undefined ? labels : { __name__: metric, ...labels };
@@ -69,10 +80,7 @@ const sqlRowsOf = (all, results) => (all.length === 1 && all[0].mode === "sql" ?
 // or failure, the series that convert finds in it, their unit, the warnings, whether series are missing (incomplete),
 // and whether the query orders them.
 async function run(query, requestsOf, convert, signal) {
-  const [unmeasured, { value: analysis, reason: unanalyzed }] = await Promise.all([
-    measureSpacing(query),
-    analyzeQuery(query, signal).then((value) => ({ value }), (reason) => ({ reason })),
-  ]);
+  const { analysis, unanalyzed, spacing: { failure: unmeasured } } = query;
   const sent = requestsOf(query, analysis);
   const unit = unitOf(query, analysis);
   try {
@@ -171,7 +179,7 @@ function partialTimes(query, series, additive) {
 function incomparable(points, query, partial) {
   const filled = points.filter(([, value, count]) => value !== null && count > 0);
   if (filled.length < 2 || addsOverTime(query)) return [];
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular } = query.spacing;
   const share = Math.min(1, interval / widthOf(windowOf(query))); // of a window's samples: one of each series
   const isLopsided = ([, , count], [, , usual]) => {
     const each = count / Math.round(usual * share);

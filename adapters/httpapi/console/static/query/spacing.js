@@ -25,6 +25,8 @@ const maxAge = { found: 5 * units.m, missing: 10 * units.s };
 const cachedMax = 1000;
 
 const unknown = { interval: 0, gapMax: 0, regular: false, jitter: false, notCounter: false, events: false };
+// unmeasured has the fields of a query before withSpacing.
+export const unmeasured = { spacing: unknown, formSpacing: unknown };
 const cache = new Map(); // { spacing, failure, expires, done } by keyOf
 
 // selectorsOf returns the selectors whose spacing affects a query. PromQL and SQL without variables run as written.
@@ -42,22 +44,22 @@ function keyOf(selector, query) {
   return `${length} ${moves(query) ? query.to : Math.floor(to / Math.min(length, units.h))} ${selector}`;
 }
 
-// spacingOf returns what measureSpacing has found for a query: the interval in milliseconds, which is 0 if unknown,
-// whether samples come on a schedule (regular), whether their times deviate from it (jitter), and whether their values
-// do not look like those of a counter (notCounter). single means that it found several series and none with a second
-// sample, as with a tag for each event. histogram is set if the samples are native histograms, and events if equal
-// timestamps are usual in a series; the other fields describe its distinct times. gapMax is the time after which
-// the next sample of the slowest series is overdue.
-export function spacingOf(query) {
-  return widest(selectorsOf(query).map((selector) => cache.get(keyOf(selector, query))?.spacing ?? unknown));
-}
-
-// measureSpacing updates what spacingOf returns, unless that is recent. It returns the error if that fails.
+// measureSpacing returns the Spacing of a query's samples, as types.d.ts describes it. It does not throw.
 export async function measureSpacing(query) {
   const entries = selectorsOf(query).map((selector) => entryOf(selector, query));
   await Promise.all(entries.map(({ done }) => done));
-  return entries.find(({ failure }) => failure !== undefined)?.failure;
+  const failure = entries.find((entry) => entry.failure !== undefined)?.failure;
+  return { ...widest(entries.map(({ spacing }) => spacing)), failure };
 }
+
+// withSpacing returns a query with its spacing, from which its automatic window and its PromQL follow.
+export async function withSpacing(query) {
+  const [spacing, formSpacing] = await Promise.all([query, asForm(query)].map(measureSpacing));
+  return { ...query, spacing, formSpacing };
+}
+
+// asForm returns the query that the fields of the form hold, which remain while another language is chosen.
+export const asForm = (query) => ({ ...query, mode: "form", spacing: query.formSpacing });
 
 function entryOf(selector, query) {
   const key = keyOf(selector, query);

@@ -4,7 +4,7 @@
 import { units } from "../base/format.js";
 import { conditionsOf, groupLabels, quoteLabel, selectorOf } from "../promql/selector.js";
 import { isAcrossSeries, keepsSeries } from "./functions.js";
-import { spacingOf } from "./spacing.js";
+import { asForm } from "./spacing.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
 
 const lookback = 5 * units.m; // within which PromQL finds the last sample of a series
@@ -59,28 +59,28 @@ export function promqlOf(query) {
 }
 
 // averagesEvents reports whether a query reads events, and has asked for their average in that case.
-export const averagesEvents = (query) => query.events === "avg" && spacingOf(query).events;
+export const averagesEvents = (query) => query.events === "avg" && query.spacing.events;
 
-const isWide = (query) => widthOf(windowOf(query)) >= 4 * spacingOf(query).interval;
+const isWide = (query) => widthOf(windowOf(query)) >= 4 * query.spacing.interval;
 
 // staysInWindow reports whether the plain values of a window need no sample from before it. An event counts only in
 // its own window.
 function staysInWindow(query) {
-  const { interval, regular, single } = spacingOf(query);
+  const { interval, regular, single } = query.spacing;
   const hasGaps = averagesEvents(query) || (!regular && (interval > 0 || single));
   return (hasGaps && !query.view) || (isWide(query) && widthOf(windowOf(query)) > lookback);
 }
 
 // averagesSamples reports whether the plain value of a series is the average of a window, and not its last sample.
 export function averagesSamples(query) {
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular } = query.spacing;
   return staysInWindow(query) || (!regular && interval > 0) || widthOf(windowOf(query)) > Math.max(lookback, interval);
 }
 
 // current returns the expression for the value of each series at a time. A plain selector is best, because it ends a
 // series at its stale marker; but it misses samples that are far apart, or that come in bursts between two steps.
 export function current(query) {
-  const { interval, regular } = spacingOf(query);
+  const { interval, regular } = query.spacing;
   const width = widthOf(windowOf(query));
   const needed = regular ? 1.5 * interval : Math.max(4 * interval, width);
   if (needed <= lookback) return selectorOf(query);
@@ -120,7 +120,7 @@ GROUP BY ALL ORDER BY ALL`;
 }
 
 // translation returns the form's query in the language mode.
-export const translation = (query, mode) => (mode === "sql" ? sqlOf : promqlOf)({ ...query, mode: "form" });
+export const translation = (query, mode) => (mode === "sql" ? sqlOf : promqlOf)(asForm(query));
 
 // translatedView returns the view for which the text of a query is the form's translation, if it is one.
 export function translatedView(query) {

@@ -6,7 +6,6 @@ import { zoneName } from "../base/zone.js";
 import { followsWindows, isAggregate } from "./functions.js";
 import { hasBars } from "./look.js";
 import { range } from "./range.js";
-import { spacingOf } from "./spacing.js";
 
 export const windows = "1s 5s 10s 15s 30s 1m 2m 5m 10m 15m 30m 1h 2h 6h 12h 1d 1w".split(" ");
 // calendar are the windows that follow the calendar of the time zone in use, as the axis does, with their usual days.
@@ -23,7 +22,7 @@ export function windowOf(query) {
   const isListed = [...windows, query.step].includes(query.window) || (query.window in monthsIn && hasWindows(query));
   if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
   const { from, to } = range(query);
-  const spacing = spacingOf(query);
+  const { spacing } = query;
   const least = (to - from) / pointsMax(query);
   const fits = (width) => (cutsWindows(query) ? isEven(width, spacing, to - from) : width >= spacing.interval);
   const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
@@ -70,7 +69,7 @@ export function promDuration(ms) {
 // $__window is the part of a step that is covered by the time range.
 export function fillVariables(text, query, { step = widthOf(windowOf(query)), covered = step } = {}) {
   const { from, to } = range(query);
-  const interval = Math.max(spacingOf(query).interval, milliseconds(query.scrape) || 0) || assumedInterval;
+  const interval = Math.max(query.spacing.interval, milliseconds(query.scrape) || 0) || assumedInterval;
   const values = {
     interval: step, rate_interval: Math.max(step + interval, 4 * interval), range: to - from, window: covered,
   };

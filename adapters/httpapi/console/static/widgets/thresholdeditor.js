@@ -8,6 +8,7 @@ import { objectionTo, scaleOf } from "../promql/percentage.js";
 import { analyzeQuery } from "../query/queryanalysis.js";
 import { iso } from "../query/range.js";
 import { endOf, expandInstant } from "../query/request.js";
+import { withSpacing } from "../query/spacing.js";
 import { levels, parseThresholds, writeThresholds } from "../query/thresholds.js";
 import { dialog, el, options } from "./dom.js";
 
@@ -35,7 +36,8 @@ export async function fetchScale(query) {
 
 /** @param {Query} query */
 async function fetchPeak(query) {
-  const parameters = { query: `max(abs(${expandInstant(query)}\n) < Inf)`, time: iso(endOf(query)) };
+  const promql = expandInstant(await withSpacing(query));
+  const parameters = { query: `max(abs(${promql}\n) < Inf)`, time: iso(endOf(query)) };
   /** @type {{ data: { result: { value: [number, string] }[] } }} */
   const { data } = await request(url("/api/v1/query", Object.entries(parameters)), { deadline: 5 });
   return data.result.map(({ value }) => ({ metric: {}, values: [value] }));
