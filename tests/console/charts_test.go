@@ -59,8 +59,9 @@ type drawnChart struct {
 func (u *user) draw(search, mode string) (chart drawnChart) {
 	u.t.Helper()
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.drawn = undefined, (async (search, mode) => {
-		const modules = ["query", "run", "translate"].map((name) => import("./query/" + name + ".js"));
-		const [query, run, translate] = await Promise.all(modules);
+		const modules = ["query", "run", "translate", "sources/promql"]
+			.map((name) => import("./query/" + name + ".js"));
+		const [query, run, translate, {expand}] = await Promise.all(modules);
 		let result = await run.runQueries(query.read(search));
 		let [chart] = result.all;
 		if (mode !== "") {
@@ -68,7 +69,7 @@ func (u *user) draw(search, mode string) (chart drawnChart) {
 			result = await run.runQueries(chart);
 			[chart] = result.all;
 		}
-		return {window: query.windowOf(chart), promql: query.expand(chart), failure: result.results[0].failure?.message,
+		return {window: query.windowOf(chart), promql: expand(chart), failure: result.results[0].failure?.message,
 			values: result.data.lines.flatMap(({values}) => values.filter((value) => value !== null)),
 			warnings: result.results[0].warnings};
 	})(%q, %q).catch((e) => ({failure: e.stack})).then((r) => { window.drawn = JSON.stringify(r); }), 0)`,

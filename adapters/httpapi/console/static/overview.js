@@ -10,7 +10,9 @@ import { firstSample, hasMetrics, waysIn } from "./cluster/start.js";
 import { availableBuiltIn } from "./dashboards/dashboards.js";
 import { HostTable } from "./dashboards/hosttable.js";
 import { fetchDelivery, noReceiverNotice } from "./alerts/alertdelivery.js";
-import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost } from "./alerts/alerthosts.js";
+import {
+  countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost,
+} from "./alerts/alerthosts.js";
 import { naturalOrder, severityBadge, severityRank } from "./alerts/alertlist.js";
 import { matchersOf, writeMatchers } from "./alerts/matchers.js";
 import { glance } from "./glance.js";

@@ -6,12 +6,15 @@ import { unitOf } from "../base/unit.js";
 import { metricNames } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { selectorOf } from "../promql/selector.js";
+import { functionOf } from "../query/functions.js";
 import { fetchMetadata } from "../query/metadata.js";
-import { addsOverTime, analyzeQuery, comparesSamples } from "../query/queryanalysis.js";
+import { analyzeQuery, comparesSamples } from "../query/queryanalysis.js";
 import { spans } from "../query/range.js";
 import { measureSpacing, withSpacing } from "../query/spacing.js";
-import { averagesSamples, current, promqlOf } from "../query/translate.js";
+import { averagesSamples, current } from "../query/translate.js";
 import { fillVariables, widthOf, windowOf, windows } from "../query/windows.js";
+import { expressionOf } from "../query/sources/promql.js";
+import { addsOverTime } from "../query/sources/source.js";
 import { eventTotal, lookback, overlap, selectorPattern } from "./chartcondition.js";
 
 /**
@@ -50,9 +53,8 @@ export async function watchedOf(chart) {
   const analysis = await analyzeQuery(query);
   const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
   const { regular } = query.spacing;
-  const isEach = query.mode === "form" && query.agg === "series_each";
-  let source = promql;
-  if (query.mode === "form") source = isEach ? lastingValue(query, window) : promqlOf({ ...query, window });
+  const isEach = functionOf(query) === "series_each";
+  const source = isEach ? lastingValue(query, window) : expressionOf({ ...query, window });
   const expr = fillVariables(source, query, { step: widthOf(window) });
   const total = addsOverTime(query, analysis) ? widthOf(window) : 0;
   const hasGaps = !regular && source.includes("__window") && widthOf(window) < totalWidth;

@@ -91,8 +91,7 @@ export function unitOfName(name) {
 // unitOf returns the unit of a query's values: the chosen one, or what the names say.
 export function unitOf(query, analysis) {
   if (writerOf(query.unit) !== undefined) return query.unit;
-  if (query.mode === "sql") return "number";
-  if (query.mode === "promql") return unitOfExpression(analysis);
+  if (query.mode !== "form") return unitOfExpression(analysis);
   if (query.agg.endsWith("count")) return "number";
   if (query.agg === "duration") return "seconds";
   const unit = unitOfName(query.agg.startsWith("series_p") ? query.metric.replace(/_bucket$/, "") : query.metric);

@@ -3,8 +3,8 @@
 import { now } from "../base/api.js";
 import { milliseconds, moment } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
-import { metricsOf, namesAllMetrics } from "../promql/selector.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
+import { metricsOf, namesAllMetrics } from "../query/languages.js";
 import { dependsOnZone, hasRange, moves, queries, range, read } from "../query/query.js";
 import { chosenIn } from "../query/variables.js";
 import { copyButton, el, every, keepFocus } from "../widgets/dom.js";

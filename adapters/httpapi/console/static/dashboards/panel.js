@@ -4,7 +4,9 @@ import { moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { measureExtent, overAllData } from "../query/fit.js";
 import { drawingOf } from "../query/look.js";
-import { address, calendar, dependsOnZone, hasInput, inWords, iso, queries, range, read, shortly } from "../query/query.js";
+import {
+  address, calendar, dependsOnZone, hasInput, inWords, iso, queries, range, read, shortly,
+} from "../query/query.js";
 import { isOpen, isRelative } from "../query/range.js";
 import { subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";

@@ -3,7 +3,8 @@
 
 import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
 import { isAggregate } from "../query/functions.js";
-import { linesMax, queries, together } from "../query/query.js";
+import { languageOf } from "../query/languages.js";
+import { queries, together } from "../query/query.js";
 import { parseThresholds } from "../query/thresholds.js";
 import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
@@ -63,7 +64,8 @@ export function optionFields(chart, go) {
 
 /** @param {Query} chart */
 function topChoices(chart) {
-  const usual = chart.mode === "sql" ? "as queried" : `up to ${linesMax({ ...chart, top: "" })}`;
+  const { usualLines } = languageOf(chart);
+  const usual = usualLines === Infinity ? "as queried" : `up to ${usualLines}`;
   const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);
   return chart.view === "" ? [["", usual], ...tops, "all"] : [["", "all"], ...tops];
 }

@@ -3,7 +3,8 @@
 import { now } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { metricsIn, overAllData, wholeRange } from "../query/fit.js";
-import { address, expand, hasInput, queries, range } from "../query/query.js";
+import { address, hasInput, queries, range } from "../query/query.js";
+import { expand } from "../query/sources/promql.js";
 import { el } from "../widgets/dom.js";
 import { markError } from "../widgets/editor.js";
 import { missing } from "../widgets/missing.js";
@@ -18,7 +19,8 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     const found = chart.view !== "" ? series :
       series.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null));
     const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1);
-    if (query.mode !== "sql" && (failure === undefined ? isSuspect : failure.status === 404)) {
+    if (query.mode === "sql") return failure !== undefined && problem(failure.message); // a table may be no metric
+    if (failure === undefined ? isSuspect : failure.status === 404) {
       const reason = await missing(query, suggestions).catch(() => ""); // a guess at the cause may fail
       if (reason !== "") return problem(reason);
     }
@@ -42,11 +44,12 @@ function failed(chart, query, { message }, editor) {
 // pointToSamples links to the whole range of a query's metrics. PromQL may filter samples away, so it gets the link
 // only if they are all outside the chart's range.
 async function pointToSamples(chart, query, signal) {
-  const ends = query.mode === "sql" ? null : await wholeRange(await metricsIn(query, signal), signal);
+  const ends = await wholeRange(await metricsIn(query, signal), signal);
   if (ends === null) return false;
   const [shown, stored] = [chart, ends].map(range);
-  if (query.mode !== "form" && stored.from <= shown.to && stored.to >= shown.from) return false;
-  const hasFilters = query.mode === "form" && query.filters.length > 0;
+  const isForm = query.mode === "form";
+  if (!isForm && stored.from <= shown.to && stored.to >= shown.from) return false;
+  const hasFilters = isForm && query.filters.length > 0;
   const href = address(overAllData(chart));
   return el("p", { class: "note" }, `No samples${hasFilters ? " with these tags" : ""} `,
     `${chart.view === "" ? "in this span" : "at this time"}. `,

@@ -9,7 +9,7 @@ import { address, dependsOnZone, functionFor, hasInput, inWords, newFunction, qu
 import { isOpen } from "../query/range.js";
 import { reductionsOf } from "../query/reduction.js";
 import { withSpacing } from "../query/spacing.js";
-import { hasTranslation } from "../query/translate.js";
+import { sourceOf } from "../query/sources/source.js";
 import { copyButton, el, every, keepFocus } from "../widgets/dom.js";
 import { patch } from "../widgets/inplace.js";
 import { chartRuleAddress } from "../widgets/rulelinks.js";
@@ -147,11 +147,11 @@ class Explorer {
 
   // fillDerived shows what depends on the spacing of the samples. It does not wait for the result, which may be slow.
   async fillDerived() {
-    const { query, view } = this;
+    const { query } = this;
     const all = await Promise.all(queries(query).map(withSpacing));
     if (query !== this.query) return;
     updateForm(this.form, all);
-    if (this.shown !== query) this.fillCommand(all.filter(hasInput).flatMap((one) => view.requests(one)));
+    if (this.shown !== query) this.fillCommand(all.filter(hasInput).flatMap((one) => sourceOf(one).requests(one)));
   }
 
   fillCommand(requests) {
@@ -161,7 +161,7 @@ class Explorer {
   // untranslatable says for each query whether PromQL would compute something else.
   fillAlertLinks(untranslatable = []) {
     const all = queries(this.query).filter(hasInput);
-    const link = (query, i) => (query.mode === "form" ? hasTranslation(query) : query.mode === "promql") &&
+    const link = (query, i) => sourceOf(query).canAlert(query) &&
       el("a", { href: chartRuleAddress(query) }, all.length === 1 ? "Alert on this" : `Alert on query ${i + 1}`);
     const advice = ({ metric }) => el("span", { class: "soft" }, `To alert on ${metric}, choose sum, count or avg`);
     patch(this.alertLinks, all.map((query, i) => (untranslatable[i] ? advice(query) : link(query, i))));
@@ -175,7 +175,8 @@ class Explorer {
     const warning = (i) => (text, n) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text,
       n === 0 && sumLink(outcome.all, i, results[i]));
     patch(this.warnings, results.flatMap(({ warnings }, i) => warnings.map(warning(i))),
-      this.incomplete && this.query.mode !== "sql" && el("p", { class: "note" }, "An alert on this covers all series."));
+      this.incomplete && sourceOf(this.query).canAlert(this.query) &&
+        el("p", { class: "note" }, "An alert on this covers all series."));
   }
 
   // fit returns the chart to open in place of this one, if the samples call for another zone or function.

@@ -3,6 +3,7 @@
 import { unitChoices } from "../base/unit.js";
 import { afterEdit } from "../query/fit.js";
 import { groupedFunctions, isTimeWeighted, newFunction } from "../query/functions.js";
+import { languages } from "../query/languages.js";
 import { lookAfterEdit } from "../query/look.js";
 import {
   address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
@@ -15,7 +16,10 @@ import { patch } from "../widgets/inplace.js";
 import { automaticWindow, times } from "../widgets/times.js";
 import { optionFields, optionsButton } from "./chartoptions.js";
 
-const modes = { form: "Form", promql: "PromQL", sql: "SQL" };
+const editors = {
+  promql: { create: promqlEditor, label: "Expression", runKey: "Enter" },
+  sql: { create: sqlEditor, label: "Statement, with $from, $to, $window and $bucket", runKey: "Ctrl+Enter" },
+};
 const holds = [{ text: "15m" }, { text: "1h" }, { text: "1d" }, { text: "forever" }];
 const suggestHolds = () => ({ start: 0, choices: holds });
 
@@ -70,17 +74,17 @@ function row(chart, i, { suggestions, go, remove }) {
 }
 
 function languageTabs(all, i) {
-  const tab = ([mode, label]) => el("a", {
+  const tab = ([mode, { label }]) => el("a", {
     href: address(together(all.with(i, inMode(all[i], mode)))), "aria-current": mode === all[i].mode ? "true" : null,
   }, label);
-  return Object.entries(modes).map(tab);
+  return Object.entries(languages).map(tab);
 }
 
 // inMode switches the query language, starting from the form's query unless that editor has the user's own text.
 function inMode(query, mode) {
   const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
   const next = { ...before, mode };
-  const translates = mode !== "form" && next[mode] === "" && query.metric !== "";
+  const translates = !hasInput(next) && query.metric !== "";
   if (!translates) return { ...next, unit: unitAfterEdit(before, next) };
   return { ...next, [mode]: translation(query, mode), unit: unitAfterEdit(before, { ...next, mode: "form" }) };
 }
@@ -150,9 +154,8 @@ function addFilter(input, query, go) {
 function text(query, suggestions, go, called) {
   const { mode } = query;
   const run = () => go({ ...query, [mode]: input.value.trim() });
-  const editor = (mode === "sql" ? sqlEditor : promqlEditor)({
-    name: called(mode), value: query[mode], suggestions, onRun: run,
-  });
+  const { create, label, runKey } = editors[mode];
+  const editor = create({ name: called(mode), value: query[mode], suggestions, onRun: run });
   const input = editor.querySelector("textarea");
   const initial = input.value.trim(); // with the line breaks of a textarea
   input.addEventListener("blur", () => {
@@ -160,8 +163,8 @@ function text(query, suggestions, go, called) {
     if (!windowLeft && input.value.trim() !== initial) run();
   });
   return [
-    part("expression", mode === "sql" ? "Statement, with $from, $to, $window and $bucket" : "Expression", editor),
-    el("button", { type: "button", class: "run", onclick: run, title: mode === "sql" ? "Ctrl+Enter" : "Enter" }, "Run"),
+    part("expression", label, editor),
+    el("button", { type: "button", class: "run", onclick: run, title: runKey }, "Run"),
   ];
 }
 

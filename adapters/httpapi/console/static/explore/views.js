@@ -1,13 +1,14 @@
-// The two ways in which Explore shows a result: as lines over time, or as one value for each series. A view says which
-// requests a query needs, runs them, shows the outcome, sums it up in facts, and exports it for a CSV file.
+// The two ways in which Explore shows a result: as lines over time, or as one value for each series. A view runs the
+// queries, shows the outcome, sums it up in facts, and exports it for a CSV file.
 
 import { count, counted, moment, number } from "../base/format.js";
 import { localZone, zoneName } from "../base/zone.js";
-import { coversRange, isAggregate } from "../query/functions.js";
+import { isAggregate } from "../query/functions.js";
+import { coversRange } from "../query/languages.js";
 import { drawingOf, lookOf } from "../query/look.js";
-import { inWords, isLog, requests, shortly, windowOf, zoneOf } from "../query/query.js";
+import { inWords, isLog, shortly, windowOf, zoneOf } from "../query/query.js";
 import { reducerOf } from "../query/reduce.js";
-import { endOf, valueRequests } from "../query/request.js";
+import { endOf } from "../query/request.js";
 import { runInstant, runQueries } from "../query/run.js";
 import { announce, el, keepFocus } from "../widgets/dom.js";
 import { Chart, noLines } from "../chart/chart.js";
@@ -23,7 +24,6 @@ const seriesCount = (chart, { length }) =>
 const otherZone = () => zoneName() !== localZone && `times in ${zoneName()}`;
 
 export class LinesView {
-  requests = requests;
   run = runQueries;
   #data = noLines;
   #rows = null; // of an SQL statement
@@ -94,7 +94,6 @@ export class LinesView {
 }
 
 export class InstantView {
-  requests = valueRequests;
   run = runInstant;
   root = el("div");
   #rows = [];

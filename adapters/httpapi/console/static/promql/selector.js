@@ -1,6 +1,6 @@
 // Series selectors: those that the form's filters make, and those in a PromQL expression or an SQL statement.
 
-import { metricNames, significant, tokenize } from "./lexer.js";
+import { significant, tokenize } from "./lexer.js";
 
 // parseFilter reads host=web-1, host!=web-1 or host=~web-.*: a label, how it is compared, and the value.
 export function parseFilter(text) {
@@ -53,17 +53,6 @@ export function selectorsIn(promql) {
     else if (scope === "matchers" || tokens[i - 1]?.scope === "matchers") selectors.push(selectors.pop() + text);
   });
   return selectors;
-}
-
-// metricsOf returns the metrics that a query of the form or in PromQL names.
-export function metricsOf({ mode, metric, promql }) {
-  if (mode === "promql") return metricNames(promql);
-  return mode === "form" && metric !== "" ? [metric] : [];
-}
-
-// namesAllMetrics reports whether metricsOf returns all that a query reads.
-export function namesAllMetrics({ mode, promql }) {
-  return mode === "form" || (mode === "promql" && !selectorsIn(promql).some((text) => text.startsWith("{")));
 }
 
 // selectorsInSQL returns a selector for each table of a statement, and those in its calls of promql().

@@ -3,14 +3,14 @@
 // because PromQL or SQL cannot compute what the form does.
 
 import { request, url } from "../base/api.js";
-import { isLocal } from "../base/calendar.js";
 import { duration } from "../base/format.js";
-import { followsWindows, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
+import { functionOf, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
+import { followsWindows, languageOf } from "./languages.js";
 import { isRelative } from "./range.js";
 import { filterParameters } from "./request.js";
 import { asForm } from "./spacing.js";
 import { averagesSamples, hasTranslation, translatedView } from "./translate.js";
-import { calendar, widthOf, windowOf } from "./windows.js";
+import { widthOf, windowOf } from "./windows.js";
 
 const ofSteps = ["increase", "rate", "delta"];
 const heldShareMax = 0.1; // as in raftmetrics query
@@ -28,31 +28,31 @@ export function heldCaveat({ held_share: share = 0 }, { hold }) {
 }
 
 /**
- * caveatsOf returns the warnings about a query whose spacing has been measured.
+ * translationCaveats returns the warnings about PromQL or SQL that is the form's translation, or else undefined.
  * @param {Query} query
  * @param {AbortSignal} signal
- * @returns {Promise<string[]>}
+ * @returns {Promise<string[] | undefined>}
  */
-export async function caveatsOf(query, signal) {
-  if (query.mode === "form") return ofForm(query, signal);
+export async function translationCaveats(query, signal) {
   /** @type {Query} */
   const form = asForm(query);
   const view = translatedView(query);
-  if (view === undefined) return ofOwnWindows(query);
+  if (view === undefined) return undefined;
   if (view !== query.view) return ["This is the form's query for another view. Click its tab to translate it again."];
   if (!hasTranslation(form)) {
-    const language = query.mode === "sql" ? "SQL" : "PromQL";
+    const language = languageOf(query).label;
     return [`${language} has no equivalent of ${form.agg}, so this query shows the plain values. Use the form.`];
   }
   const reasons = (await differences(query, form, signal)).map((text) => `This differs from the form: ${text}.`);
-  return isAcrossSeries(form) ? [...await ofForm(form, signal), ...reasons] : reasons;
+  return isAcrossSeries(form) ? [...await formCaveats(form, signal), ...reasons] : reasons;
 }
 
 /**
+ * formCaveats returns the warnings about a function of the form that does not suit the samples.
  * @param {Query} query
  * @param {AbortSignal} signal
  */
-async function ofForm(query, signal) {
+export async function formCaveats(query, signal) {
   const { agg, metric } = query;
   const { interval, regular, notCounter, events } = query.spacing;
   if (["series_each", "series_sum", "series_avg"].includes(agg) && await hasDeltas(query, signal)) {
@@ -83,21 +83,8 @@ async function ofForm(query, signal) {
  */
 export function takesEventsForGauge(query) {
   const { interval, regular, events } = query.spacing;
-  const isForGauges = query.mode === "form" && /^series_(each|sum|avg|count)$/.test(query.agg);
+  const isForGauges = /^series_(each|sum|avg|count)$/.test(functionOf(query));
   return isForGauges && (events || (interval > 0 && !regular));
-}
-
-/**
- * ofOwnWindows warns where a date would be read as the name of a calendar window that it is not.
- * @param {Query} query
- */
-function ofOwnWindows(query) {
-  if (query.mode === "sql" && isLocal(windowOf(query)) && /time_bucket\(\s*\$window\s*,\s*time\s*\)/i.test(query.sql)) {
-    return ["time_bucket($window, time) has windows in UTC. For those of your zone write $bucket."];
-  }
-  const trails = query.mode === "promql" && !followsWindows(query) && /\[\$\{?__interval\}?\]/.test(query.promql);
-  if (!trails || query.view !== "" || !(windowOf(query) in calendar)) return [];
-  return [`Each value covers the ${windowOf(query)} before its time. For calendar windows write [$__window].`];
 }
 
 /**
@@ -138,7 +125,7 @@ async function differences(query, form, signal) {
  */
 export async function needsSingleDeltas(query, signal) {
   const translatable = [...ofSteps, "sum", "count", "avg"].includes(query.agg);
-  return query.mode === "form" && isAggregate(query) && !translatable && await hasDeltas(query, signal);
+  return isAggregate(query) && !translatable && await hasDeltas(query, signal);
 }
 
 /**

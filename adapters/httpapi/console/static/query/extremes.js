@@ -1,7 +1,7 @@
 // @ts-check
 // Chooses the series of a chart that cannot show all. Trouble is at either end: a high load, or little free space.
 
-import { isTotal } from "./functions.js";
+import { functionOf, isTotal } from "./functions.js";
 import { isStacked } from "./look.js";
 
 /** @typedef {{ points: number[][] }} Series with a time and a value in each point */
@@ -12,7 +12,7 @@ import { isStacked } from "./look.js";
  * @param {Query} query
  */
 export function keepsBothEnds(query) {
-  const addsUp = isTotal(query) || isStacked(query) || (query.mode === "form" && query.agg === "series_sum");
+  const addsUp = isTotal(query) || isStacked(query) || functionOf(query) === "series_sum";
   return query.top === "" && query.view === "" && !addsUp;
 }
 

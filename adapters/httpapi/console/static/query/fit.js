@@ -4,10 +4,9 @@
 import { now, request, url } from "../base/api.js";
 import { windowAt } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
-import {
-  anyOf, matcher, metricsOf, namesAllMetrics, selectorOf, selectorsIn, selectorsInSQL,
-} from "../promql/selector.js";
-import { groupedFunctions } from "./functions.js";
+import { anyOf, matcher } from "../promql/selector.js";
+import { functionOf, groupedFunctions } from "./functions.js";
+import { languageOf, metricsOf, namesAllMetrics } from "./languages.js";
 import { calendar, hasInput, hasRange, iso, queries, range, together } from "./query.js";
 import { isOpen } from "./range.js";
 import { measureSpacing } from "./spacing.js";
@@ -86,11 +85,7 @@ export async function youngRange(metrics, span, signal) {
  * @returns {Promise<string[]>}
  */
 export async function metricsIn(chart, signal) {
-  const selectors = queries(chart).filter(hasInput).flatMap((query) => {
-    if (query.mode === "form") return selectorOf({ metric: query.metric, filters: [] });
-    if (query.mode === "sql") return selectorsInSQL(query.sql);
-    return selectorsIn(query.promql).map((text) => text.split("{")[0] || text);
-  });
+  const selectors = queries(chart).filter(hasInput).flatMap((query) => languageOf(query).metricSelectors(query));
   if (selectors.length === 0) return [];
   const path = url("/api/v1/label/__name__/values", [...new Set(selectors)].map((text) => ["match[]", text]));
   return (await request(path, { signal, deadline, also: 400 })).data ?? []; // running an invalid query says more
@@ -202,7 +197,7 @@ export async function historyOf(chart, signal) {
  */
 export async function withQuantiles(chart) {
   const all = queries(chart);
-  const plain = all.filter(({ mode, agg }) => mode === "form" && [...groupedFunctions].flat().includes(agg));
+  const plain = all.filter((query) => [...groupedFunctions].flat().includes(functionOf(query)));
   const spacings = await Promise.all(plain.map(measureSpacing));
   const histograms = plain.filter((_, i) => spacings[i].histogram);
   if (histograms.length === 0 || chart.view !== "") return null;
@@ -215,8 +210,7 @@ export async function withQuantiles(chart) {
  * @param {Query} after
  */
 export function afterEdit(before, after) {
-  const sources = (/** @type {Query} */ query) => (query.mode === "sql" ? selectorsInSQL(query.sql) : metricsOf(query));
-  const [old, current] = [before, after].map((chart) => queries(chart).flatMap(sources));
+  const [old, current] = [before, after].map((chart) => queries(chart).flatMap(metricsOf));
   if (current.length === 0 || current.some((metric) => old.includes(metric))) return after;
   const refits = after.span === "all" && old.length > 0 && after.mode !== "sql";
   return { ...after, zone: "", ...(refits && { span: "", hasSpan: false }) };

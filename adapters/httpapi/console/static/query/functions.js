@@ -34,26 +34,21 @@ export const groupedFunctions = new Map([["series_each", "series_avg"], ["series
 // keepsSeries reports whether the form's query has a line for each series, with all its labels.
 export const keepsSeries = ({ agg, by }) => groupedFunctions.has(agg) || (agg.startsWith("series_p") && by === "");
 
+// functionOf returns the function of the form, or "" for a query in another language.
+export const functionOf = ({ mode, agg }) => (mode === "form" ? agg : "");
+
 // isAcrossSeries reports whether a query is of the form and combines series at each time.
-export const isAcrossSeries = ({ mode, agg }) => mode === "form" && agg.startsWith("series_");
+export const isAcrossSeries = (query) => functionOf(query).startsWith("series_");
 
 // isAggregate reports whether a query runs on /aggregate.
 export const isAggregate = (query) => query.mode === "form" && !isAcrossSeries(query);
 
 // isTotal reports whether the form's function adds up what happens in a window.
-export const isTotal = ({ mode, agg }) =>
-  mode === "form" && ["sum", "count", "increase", "delta", "integral", "duration"].includes(agg);
+export const isTotal = (query) =>
+  ["sum", "count", "increase", "delta", "integral", "duration"].includes(functionOf(query));
 
 // isTimeWeighted reports whether the form's function counts each value for as long as it holds.
-export const isTimeWeighted = ({ mode, agg }) => mode === "form" && ["time_avg", "integral", "duration"].includes(agg);
+export const isTimeWeighted = (query) => ["time_avg", "integral", "duration"].includes(functionOf(query));
 
 // takesSamples reports whether a query has only the samples in each window. Others also cover the time between them.
 export const takesSamples = (query) => isAggregate(query) && query.agg !== "rate" && !isTimeWeighted(query);
-
-// followsWindows reports whether a query has a value for each window of /aggregate, dated by the window's start.
-export function followsWindows({ mode, promql }) {
-  return mode === "form" || (mode === "promql" && /\$\{?__window/.test(promql));
-}
-
-// coversRange reports whether the table of a query covers the whole time range, and not only its end.
-export const coversRange = (query) => followsWindows(query) && !isAcrossSeries(query);

@@ -4,23 +4,10 @@
 // a series sampled every five minutes has no gaps in a chart by seconds. allValues also has the values that are not
 // drawn because their times are in a series' omit.
 
-import { isNumber } from "../base/longnumber.js";
-import { whenShown } from "../base/zone.js";
-import { isAggregate } from "./functions.js";
 import { named } from "./naming.js";
 
-// seriesOf converts a response of /aggregate, /api/v1/query_range or /sql to a list of { key, labels, points } with
-// the names of named.
-export function seriesOf(response, query) {
-  if (query.mode === "sql") return named(ofRows(response), query);
-  if (!isAggregate(query)) return named(ofMatrix(response.data.result), query);
-  const groups = response.groups ?? [{ tags: {}, windows: response.windows }];
-  return named(groups.map(({ tags, windows }) => ({
-    labels: tags,
-    key: keyOf(tags),
-    points: windows.map(({ start, aggregations }) => [Date.parse(start), aggregations[query.agg], aggregations.count]),
-  })), query);
-}
+// seriesOf converts a response of /api/v1/query_range to a list of { key, labels, points } with the names of named.
+export const seriesOf = (response, query) => named(ofMatrix(response.data.result), query);
 
 // greatest returns the count series with the greatest averages, in their order.
 export function greatest(series, count) {
@@ -37,33 +24,6 @@ function ofMatrix(result) {
     const points = all.filter(([, value]) => Number.isFinite(value));
     return { metric, labels, key: keyOf(labels), points, undrawn: all.length - points.length + histograms.length };
   });
-}
-
-const isTime = (value) => typeof value === "string" && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.test(value);
-
-// timeOf takes a time without an offset, as from local_time(), for one of the zone in use, so it is shown as written.
-const timeOf = (text) => (/T[\d:.]+$/.test(text) ? whenShown(Date.parse(`${text}Z`)) : Date.parse(text));
-
-// ofRows makes a series for each numeric column and each combination of strings. The first time column gives the
-// times; without one there is nothing to draw, unless untimed gives a time for all rows.
-export function ofRows(rows, untimed) {
-  const columns = Object.keys(rows[0] ?? {});
-  const has = (test) => columns.filter((c) => rows.some((row) => test(row[c])));
-  const [time] = has(isTime);
-  const numbers = has(isNumber);
-  const strings = has((value) => typeof value === "string" && !isTime(value));
-  const series = new Map();
-  for (const row of rows) {
-    const at = isTime(row[time]) ? timeOf(row[time]) : untimed;
-    if (at === undefined) continue;
-    const labels = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
-    for (const column of numbers) {
-      const key = keyOf(labels, numbers.length > 1 ? column : "");
-      if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [] });
-      series.get(key).points.push([at, row[column] === null ? null : Number(row[column])]);
-    }
-  }
-  return [...series.values()];
 }
 
 // align makes lines of series, which may come from several queries. What else a series has stays with its line.
@@ -100,6 +60,6 @@ export function valueNear({ values, reach, width = reach }, times, i) {
   return null;
 }
 
-function keyOf(labels, column = "") {
+export function keyOf(labels, column = "") {
   return JSON.stringify([...Object.entries(labels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)), column]);
 }

@@ -7,7 +7,8 @@ import { tags } from "../base/format.js";
 //   shared    the labels that name omits because all series have them
 //   fullName  a name that needs no other series to be understood
 // hostNames has the values of {{__host__}} by instance.
-export function named(series, { mode, metric: queried, legend = "", text, hostNames }) {
+export function named(series, query) {
+  const { mode, metric: queried, legend = "", text, hostNames } = query;
   const [first] = series;
   if (first === undefined) return [];
   const keys = keysOf(series);

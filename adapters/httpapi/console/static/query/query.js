@@ -4,17 +4,17 @@ import { url } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
 import { milliseconds, units } from "../base/format.js";
 import { preferredZone, zoneName } from "../base/zone.js";
-import { oneLine } from "../promql/lexer.js";
-import { metricsOf, parseFilter, selectorsInSQL } from "../promql/selector.js";
-import { functionFor, groupedFunctions, labelOf } from "./functions.js";
+import { parseFilter } from "../promql/selector.js";
+import { functionFor, groupedFunctions } from "./functions.js";
+import { hasWindows, languageOf, languages, metricsOf } from "./languages.js";
 import { isOpen, range } from "./range.js";
 import { unmeasured } from "./spacing.js";
-import { hasWindows, widthOf } from "./windows.js";
+import { widthOf } from "./windows.js";
 
 // Pages import all that concerns a query from here.
 export { functionFor, functions, newFunction } from "./functions.js";
 export { fixed, iso, moves, range, spans } from "./range.js";
-export { expand, instantRequest, linesMax, requests } from "./request.js";
+export { linesMax } from "./request.js";
 export { parseFilter } from "../promql/selector.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
@@ -35,6 +35,7 @@ const chartDefaults = {
 function readPart(parameters) {
   const part = { ...queryDefaults, filters: parameters.getAll("filter").filter((f) => parseFilter(f) !== null) };
   for (const name of Object.keys(queryDefaults)) part[name] = parameters.get(name) ?? part[name];
+  if (!Object.hasOwn(languages, part.mode)) part.mode = queryDefaults.mode;
   if (part.by !== "") part.agg = groupedFunctions.get(part.agg) ?? part.agg;
   return part;
 }
@@ -79,8 +80,7 @@ export function dependsOnZone(chart) {
 
 // unitAfterEdit returns the unit of an edited query. That of the query before holds only for the same metrics.
 export function unitAfterEdit(before, after) {
-  const sources = (query) => (query.mode === "sql" ? selectorsInSQL(query.sql) : metricsOf(query));
-  const [old, current] = [before, after].map((query) => [...new Set(sources(query))].sort().join());
+  const [old, current] = [before, after].map((query) => [...new Set(metricsOf(query))].sort().join());
   return old === "" || old === current ? after.unit : "";
 }
 
@@ -96,24 +96,15 @@ const ownFields = (query) => Object.fromEntries([...Object.keys(queryDefaults), 
 export const another = (chart) => ({ ...chart, ...queryDefaults, agg: functionFor(""), filters: [], also: [] });
 
 // hasInput reports whether the query has a metric, an expression or a statement.
-export const hasInput = (query) => query[query.mode === "form" ? "metric" : query.mode] !== "";
+export const hasInput = (query) => query[languageOf(query).input] !== "";
 
 // isLog reports whether the axes are logarithmic.
 export const isLog = ({ axis }) => axis === "log";
 
 // inWords says what a chart shows.
 export function inWords(chart) {
-  return queries(chart).filter(hasInput).map(words).join(", ");
-}
-
-function words(query) {
-  if (query.mode !== "form") return shortly(query);
-  return `${shortly(query)}${query.by === "" ? "" : ` by ${query.by}`}`;
+  return queries(chart).filter(hasInput).map((query) => languageOf(query).title(query)).join(", ");
 }
 
 // shortly names a query where its lines are named, too.
-export function shortly(query) {
-  if (query.mode === "promql") return oneLine(query.promql);
-  if (query.mode === "sql") return "SQL";
-  return query.agg === "series_each" ? query.metric : `${labelOf(query.agg)} of ${query.metric}`;
-}
+export const shortly = (query) => languageOf(query).name(query);

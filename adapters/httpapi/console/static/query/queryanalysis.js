@@ -3,7 +3,6 @@
 
 import { units } from "../base/format.js";
 import { analyzeIfValid } from "../promql/analysis.js";
-import { followsWindows, isTotal } from "./functions.js";
 import { fillVariables } from "./windows.js";
 
 /** @typedef {import("../promql/analysis.js").Analysis} Analysis */
@@ -35,14 +34,7 @@ export async function analyzeQuery(query, signal) {
 export const comparesSamples = (analysis) => analysis?.changeRanges?.includes(markerSeconds) ?? false;
 
 /**
- * addsOverTime reports whether a query's value for a window grows until that window ends. An increase at fixed steps
- * does not count: its last step keeps the full range, because a part of it may hold only one sample.
- * @param {Query} query
+ * growsWithWindow reports whether the values of a query are totals over its window.
  * @param {Analysis} [analysis] from analyzeQuery
  */
-export function addsOverTime(query, analysis) {
-  if (query.mode === "form") return isTotal(query);
-  if (query.mode === "sql") return /\b(sum|count)\(/i.test(query.sql);
-  const addsUp = analysis?.totalRanges?.includes(markerSeconds) ?? false;
-  return addsUp && (followsWindows(query) || !comparesSamples(analysis));
-}
+export const growsWithWindow = (analysis) => analysis?.totalRanges?.includes(markerSeconds) ?? false;

@@ -4,7 +4,7 @@
 import { units } from "../base/format.js";
 import { selectorsIn } from "../promql/selector.js";
 import { coarseInterval } from "./events.js";
-import { isAggregate, labelOf } from "./functions.js";
+import { functionOf, isAggregate, labelOf } from "./functions.js";
 import { reducerOf } from "./reduce.js";
 import { averagesSamples } from "./translate.js";
 import { widthOf, windowOf } from "./windows.js";
@@ -22,7 +22,7 @@ function impliedReduction(query) {
     const readsInstants = !query.promql.replace(/"(\\.|[^"\\])*"/g, "").includes("[");
     return readsInstants && width > units.m && selectorsIn(query.promql).length > 0 ? last : "";
   }
-  if (query.mode !== "form" || !["series_each", "series_avg", "series_sum"].includes(query.agg)) return "";
+  if (!["series_each", "series_avg", "series_sum"].includes(functionOf(query))) return "";
   if (query.agg !== "series_sum" && averagesSamples(query)) return "average";
   const { interval, regular, events } = query.spacing;
   const mayRepeat = events || interval >= coarseInterval; // also in a series that was not measured
@@ -49,7 +49,7 @@ function listed(texts) {
 
 /** @param {Query} query */
 function describe(query) {
-  const chosen = query.mode === "form" && query.agg !== "series_each" ? labelOf(query.agg) : "";
+  const chosen = query.agg === "series_each" ? "" : labelOf(functionOf(query));
   if (isAggregate(query)) return query.view === "" ? `${chosen} per ${windowOf(query)}` : chosen;
   return [describeImplied(query), chosen].filter(Boolean).join(", ");
 }

@@ -3,8 +3,9 @@
 
 import { now, request, url } from "../base/api.js";
 import { units } from "../base/format.js";
-import { anyOf, matcher, narrowed, selectorOf, selectorsIn, selectorsInSQL } from "../promql/selector.js";
+import { anyOf, matcher, narrowed } from "../promql/selector.js";
 import { areCoarseEvents, areEvents, coarseInterval } from "./events.js";
+import { languageOf } from "./languages.js";
 import { iso, moves, range } from "./range.js";
 
 const selectorsMax = 4; // of one query
@@ -29,13 +30,7 @@ const unknown = { interval: 0, gapMax: 0, regular: false, jitter: false, notCoun
 export const unmeasured = { spacing: unknown, formSpacing: unknown };
 const cache = new Map(); // { spacing, failure, expires, done } by keyOf
 
-// selectorsOf returns the selectors whose spacing affects a query. PromQL and SQL without variables run as written.
-function selectorsOf(query) {
-  if (query.mode === "form") return query.metric === "" ? [] : [selectorOf(query)];
-  const text = query[query.mode];
-  if (!/\$(window|bucket|\{?__(window|(rate_)?interval))/.test(text)) return [];
-  return [...new Set(query.mode === "sql" ? selectorsInSQL(text) : selectorsIn(text))].slice(0, selectorsMax);
-}
+const selectorsOf = (query) => [...new Set(languageOf(query).spacedSelectors(query))].slice(0, selectorsMax);
 
 // keyOf includes the rough length and end of the range, because another range may hold other intervals.
 function keyOf(selector, query) {

@@ -3,7 +3,7 @@
 import { isLocal, monthsIn } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
-import { followsWindows, isAggregate } from "./functions.js";
+import { followsWindows, hasWindows, languageOf } from "./languages.js";
 import { hasBars } from "./look.js";
 import { range } from "./range.js";
 
@@ -24,21 +24,10 @@ export function windowOf(query) {
   const { from, to } = range(query);
   const { spacing } = query;
   const least = (to - from) / pointsMax(query);
-  const fits = (width) => (cutsWindows(query) ? isEven(width, spacing, to - from) : width >= spacing.interval);
+  const cutsWindows = languageOf(query).cutsWindows(query);
+  const fits = (width) => (cutsWindows ? isEven(width, spacing, to - from) : width >= spacing.interval);
   const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
   return milliseconds(query.step) > milliseconds(window) ? query.step : window; // the minimum of an imported panel
-}
-
-// hasWindows reports whether the values of a query belong to windows, and not to instants.
-export function hasWindows(query) {
-  return query.mode === "sql" ? /\$bucket\b|time_bucket\(\s*\$window/i.test(query.sql) : followsWindows(query);
-}
-
-// cutsWindows reports whether a query puts each sample into exactly one window. The others look back from each step as
-// far as they need.
-function cutsWindows(query) {
-  if (query.mode === "form") return isAggregate(query);
-  return /\$\{?__(interval|window)|(\$|time_)bucket/i.test(query[query.mode]);
 }
 
 // isEven reports whether windows of a width hold about equally many samples of each series. Unless the samples keep

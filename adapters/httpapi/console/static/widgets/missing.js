@@ -1,7 +1,7 @@
 // Finds the names in a query that do not exist, and suggests the closest ones that do.
 
-import { metricNames } from "../promql/lexer.js";
 import { groupLabels, parseFilter } from "../promql/selector.js";
+import { metricsOf } from "../query/languages.js";
 import { Suggestions, namesMax, valuesMax } from "./suggest.js";
 
 // missing returns a message, or "" if everything that the query names exists. suggestions provides the existing names.
@@ -10,9 +10,10 @@ export async function missing(query, suggestions) {
   return await firstMissing(query, suggestions) && firstMissing(query, new Suggestions());
 }
 
-async function firstMissing({ mode, promql, metric, by, filters }, suggestions) {
+async function firstMissing(query, suggestions) {
+  const { mode, metric, by, filters } = query;
   const names = await suggestions.names();
-  const unknown = (mode === "promql" ? metricNames(promql) : [metric]).find((name) => lacks(names, name, namesMax));
+  const unknown = metricsOf(query).find((name) => lacks(names, name, namesMax));
   if (unknown !== undefined) return sentence(`There is no metric ${unknown}`, unknown, names);
   if (mode === "promql") return "";
   const keys = await suggestions.keys(metric);

@@ -7,9 +7,10 @@ import { unitOf } from "../base/unit.js";
 import { objectionTo, scaleOf } from "../promql/percentage.js";
 import { analyzeQuery } from "../query/queryanalysis.js";
 import { iso } from "../query/range.js";
-import { endOf, expandInstant } from "../query/request.js";
+import { endOf } from "../query/request.js";
 import { withSpacing } from "../query/spacing.js";
 import { levels, parseThresholds, writeThresholds } from "../query/thresholds.js";
+import { expandInstant } from "../query/sources/promql.js";
 import { dialog, el, options } from "./dom.js";
 
 /**

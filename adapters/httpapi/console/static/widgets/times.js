@@ -3,10 +3,10 @@
 import { now } from "../base/api.js";
 import { milliseconds, moment } from "../base/format.js";
 import { isMoving, readMoment, writeMoment } from "../base/moments.js";
+import { hasWindows } from "../query/languages.js";
 import { lookOf, looks } from "../query/look.js";
 import { calendar, fixed, iso, moves, queries, range, spans, windowOf, windows } from "../query/query.js";
 import { isOpen } from "../query/range.js";
-import { hasWindows } from "../query/windows.js";
 import { el, options } from "./dom.js";
 
 // timeRange returns the presets and the fields From, To and Refresh for a chart's { span, from, to, refresh }. Each

@@ -1,0 +1,109 @@
+// @ts-check
+// SQL statements, whose rows become series.
+
+import { request } from "../../base/api.js";
+import { isLocal, monthsIn } from "../../base/calendar.js";
+import { isNumber, keepDigits } from "../../base/longnumber.js";
+import { whenShown, zoneName } from "../../base/zone.js";
+import { translationCaveats } from "../caveats.js";
+import { hasWindows } from "../languages.js";
+import { keyOf } from "../lines.js";
+import { named } from "../naming.js";
+import { iso, range } from "../range.js";
+import { isoEnd, partialTimes } from "../request.js";
+import { literal } from "../translate.js";
+import { fillVariables, widthOf, windowOf } from "../windows.js";
+
+/** @type {import("./source.js").Source<Row[]>} */
+export const sql = {
+  requests: (query) => [{ path: "/sql", method: "POST", body: statementOf(query) }],
+
+  async fetch([sent], _query, signal) {
+    return { response: await request(sent.path, { ...sent, signal, reviver: keepDigits }) };
+  },
+
+  series(rows, query) {
+    const step = hasWindows(query) ? widthOf(windowOf(query)) : undefined;
+    const partial = partialTimes(query);
+    return named(ofRows(rows).map((one) =>
+      ({ ...one, step, partial, collapsed: one.points.length - new Map(one.points).size })), query);
+  },
+
+  values: (rows, { view }) => ofRows(rows, null).map(({ points, ...one }) => {
+    if (view !== "stat") {
+      return { ...one, samples: points.map(([time, value]) => ({ value, time: time ?? undefined })) };
+    }
+    const [, newest] = points.reduce((a, b) => (Number(b[0]) >= Number(a[0]) ? b : a));
+    return { ...one, samples: [{ value: newest }], collapsed: points.length - 1 };
+  }),
+
+  rows: (rows) => rows,
+  total: async (_query, { received }) => received,
+  caveats: async (query, signal) => await translationCaveats(query, signal) ?? windowCaveats(query),
+  addsOverTime: (query) => /\b(sum|count)\(/i.test(query.sql),
+  isOrdered: () => true,
+  canAlert: () => false,
+};
+
+/**
+ * statementOf fills in $from, $to, $window and $bucket, and the variables of PromQL for promql().
+ * @param {Query} query
+ */
+function statementOf(query) {
+  const { from, to } = range(query);
+  const window = windowOf(query);
+  const timestamp = (/** @type {string} */ text) => `TIMESTAMP '${text.replace("T", " ").replace("Z", "")}'`;
+  const width = `INTERVAL ${window in monthsIn ? `${monthsIn[window]} MONTH` : `${widthOf(window) / 1000} SECOND`}`;
+  const bucket = `time_bucket(${width}, ${isLocal(window) ? `local_time(time, ${literal(zoneName())})` : "time"})`;
+  /** @type {Record<string, string>} */
+  const values = { from: timestamp(iso(from)), to: timestamp(isoEnd(to)), window: width, bucket };
+  /** @type {string} */
+  const text = fillVariables(query.sql, query);
+  return text.replace(/\$(from|to|window|bucket)\b/g, (_, name) => values[name]);
+}
+
+/** @param {unknown} value */
+const isTime = (value) => typeof value === "string" && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.test(value);
+
+/**
+ * timeOf takes a time without an offset, as from local_time(), for one of the zone in use, so it is shown as written.
+ * @param {string} text
+ */
+const timeOf = (text) => (/T[\d:.]+$/.test(text) ? whenShown(Date.parse(`${text}Z`)) : Date.parse(text));
+
+/**
+ * ofRows makes a series for each numeric column and each combination of strings. The first time column gives the
+ * times.
+ * @param {Row[]} rows
+ * @param {null} [untimed] keeps the rows without a time, which cannot be drawn
+ * @returns {{ metric: string, labels: object, key: string, points: [number | null, number | null][] }[]}
+ */
+function ofRows(rows, untimed) {
+  const columns = Object.keys(rows[0] ?? {});
+  /** @param {(value: unknown) => boolean} test */
+  const has = (test) => columns.filter((c) => rows.some((row) => test(row[c])));
+  const [time] = has(isTime);
+  const numbers = has(isNumber);
+  const strings = has((value) => typeof value === "string" && !isTime(value));
+  const series = new Map();
+  for (const row of rows) {
+    const at = isTime(row[time]) ? timeOf(String(row[time])) : untimed;
+    if (at === undefined) continue;
+    const labels = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
+    for (const column of numbers) {
+      const key = keyOf(labels, numbers.length > 1 ? column : "");
+      if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [] });
+      series.get(key).points.push([at, row[column] === null ? null : Number(row[column])]);
+    }
+  }
+  return [...series.values()];
+}
+
+/**
+ * windowCaveats warns where a date would be read as the name of a calendar window that it is not.
+ * @param {Query} query
+ */
+function windowCaveats(query) {
+  if (!isLocal(windowOf(query)) || !/time_bucket\(\s*\$window\s*,\s*time\s*\)/i.test(query.sql)) return [];
+  return ["time_bucket($window, time) has windows in UTC. For those of your zone write $bucket."];
+}
