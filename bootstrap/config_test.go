@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // TestQuotesOfEarlierReleases checks compatibility with releases that took the quotes in CONFIG_FILE as part of the
@@ -144,8 +145,9 @@ func TestTokensAreReloaded(t *testing.T) {
 // TestFilesWithProblems breaks files of a running node. It keeps their previous content, and /health reports the
 // problem until they are fixed.
 func TestFilesWithProblems(t *testing.T) {
-	tokens, root, nodes := write(t,
-		"grafana read grafana-token\n"), write(t, "first-root-token\n"), write(t, "secret-of-the-nodes")
+	tokens := write(t, "grafana read grafana-token\n")
+	root := writeInPublicDir(t, "first-root-token\n")
+	nodes := write(t, "secret-of-the-nodes")
 	n, log := logged(t, map[string]string{
 		"STORAGE": "memory", "TOKENS_FILE": tokens, "AUTH_TOKEN_FILE": root, "CLUSTER_SECRET_FILE": nodes,
 		"BIND_ADDR": "127.0.0.1",
@@ -186,23 +188,25 @@ func TestFilesWithProblems(t *testing.T) {
 	}
 }
 
-// expose makes a file in a directory of the test world-readable.
+// writeInPublicDir is write in a directory that all users can enter. The file itself is private.
+func writeInPublicDir(t *testing.T, content string) string {
+	t.Helper()
+	path := filepath.Join(tool.PublicTempDir(t), "file")
+	rewrite(t, path, content)
+	return path
+}
+
+// expose makes a file world-readable.
 func expose(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for folder := filepath.Dir(path); folder != filepath.Clean(os.TempDir()) &&
-		folder != "/"; folder = filepath.Dir(folder) {
-		if err := os.Chmod(folder, 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 // TestExposedFiles checks a world-readable file, also in a directory that other users cannot enter.
 func TestExposedFiles(t *testing.T) {
-	path := write(t, "AUTH_TOKEN=a-secret-token\n")
+	path := writeInPublicDir(t, "AUTH_TOKEN=a-secret-token\n")
 	expose(t, path)
 	c, err := load(map[string]string{"CONFIG_FILE": path, "STORAGE": "memory"}, nil)
 	if got := c.ExposedFiles(); !slices.Equal(got, []string{"CONFIG_FILE"}) || err != nil {

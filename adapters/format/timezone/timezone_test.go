@@ -1,12 +1,10 @@
 package timezone
 
 import (
-	"archive/zip"
 	"database/sql"
 	"flag"
 	"fmt"
-	"os/exec"
-	"path/filepath"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -59,16 +57,15 @@ func namesInDuckDB(t *testing.T, db *sql.DB) (names []string) {
 	return names
 }
 
+// namesInGo returns the zones of Go 1.26, which earlier releases accepted. The list is that of lib/time/zoneinfo.zip,
+// a file that some packages of Go omit.
 func namesInGo(t *testing.T) map[string]bool {
 	t.Helper()
-	root, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
+	list, err := os.ReadFile("testdata/go-names.txt")
 	must(t, err)
-	files, err := zip.OpenReader(filepath.Join(strings.TrimSpace(string(root)), "lib", "time", "zoneinfo.zip"))
-	must(t, err)
-	defer func() { must(t, files.Close()) }()
 	names := map[string]bool{}
-	for _, file := range files.File {
-		names[file.Name] = true
+	for name := range strings.FieldsSeq(string(list)) {
+		names[name] = true
 	}
 	return names
 }

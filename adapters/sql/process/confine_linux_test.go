@@ -16,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // probeVariable makes the test binary try to access what a statement's process must not, or run statements as on an old
@@ -77,8 +78,8 @@ func tryAccess(probe string) int {
 // TestSandboxDeniesAccess has a process access a file and a port of the test, with and without the sandbox, as the
 // test's user and as an unprivileged one.
 func TestSandboxDeniesAccess(t *testing.T) {
-	folder := t.TempDir()
-	if err := errors.Join(os.Chmod(filepath.Dir(folder), 0o755), os.Chmod(folder, 0o777),
+	folder := tool.PublicTempDir(t)
+	if err := errors.Join(os.Chmod(folder, 0o777),
 		os.WriteFile(filepath.Join(folder, "file"), []byte("secret"), 0o666),
 		os.Chmod(filepath.Join(folder, "file"), 0o666)); err != nil {
 		t.Fatal(err)
@@ -113,8 +114,8 @@ func TestSandboxDeniesAccess(t *testing.T) {
 				t.Errorf("without the sandbox\n%s, want nothing denied at first", got)
 			}
 			got := try(process.Command)
-			if strings.Contains(got, "missing") {
-				t.Skip(got)
+			if _, layers, isMissing := strings.Cut(got, "missing "); isMissing {
+				t.Skip("this kernel lacks layers of the sandbox:", layers)
 			}
 			for _, want := range []string{
 				"first read", "first list", "first write", "first create", "first execute",

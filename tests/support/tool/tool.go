@@ -1,4 +1,5 @@
-// Package tool finds the third-party programs that tests run, and skips the tests that this machine cannot run.
+// Package tool provides what tests need of the machine, such as third-party programs, and skips the tests that this
+// machine cannot run.
 package tool
 
 import (
@@ -31,6 +32,24 @@ func NeedLinux(tb testing.TB, purpose string) {
 	if runtime.GOOS != "linux" {
 		tb.Skip("needs Linux for " + purpose)
 	}
+}
+
+// PublicTempDir returns a temporary directory that all users can enter. It is in /tmp, because TMPDIR may be private.
+func PublicTempDir(tb testing.TB) string {
+	tb.Helper()
+	dir, err := os.MkdirTemp("/tmp", "raftmetrics-test-")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			tb.Error(err)
+		}
+	})
+	if err := os.Chmod(dir, 0o755); err != nil {
+		tb.Fatal(err)
+	}
+	return dir
 }
 
 func require(tb testing.TB, err error, name, debianPackage string) {
