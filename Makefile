@@ -253,7 +253,7 @@ EMULATED = tests/emulate-arm64.sh $(TEST) -count=1 -parallel 2 -timeout 45m -v
 .PHONY: build-arm test-arm
 build-arm: ARCH = arm64
 build-arm:
-	$(CROSS) $(GO) build -tags $(BASE_TAGS),nosdplugins $(NO_DWARF) -ldflags=-w -o $(ARM) .
+	$(CROSS) $(GO) build -tags $(BASE_TAGS),nosdplugins,clockoffset $(NO_DWARF) -ldflags=-w -o $(ARM) .
 test-arm: build-arm # run the program for arm64 (needs Linux 6.7, and Debian's qemu-user and g++-aarch64-linux-gnu)
 	$(EMULATED) ./tests/e2e -run '^TestReleaseArchive$$' -binary $(ARM)
 	$(EMULATED) ./tests/releases -run '^TestStored$$' -binary $(ARM)

@@ -28,17 +28,26 @@ import (
 type site struct {
 	t       *testing.T
 	folder  string
+	clock   string // the environment variable that sets it
 	today   archive.Day
 	process *node.Process
 	client  *node.Client
 }
 
+// siteTestMax is how long a test of a site may take. Further days become due at midnight, so if that is nearer, the
+// site's clock is set past it.
+const siteTestMax = 10 * time.Minute
+
 func newSite(t *testing.T) *site {
 	t.Helper()
-	if time.Until(time.Now().Truncate(24*time.Hour).Add(24*time.Hour)) < 5*time.Minute {
-		t.Skip("further days become due at midnight")
+	now := time.Now()
+	if midnight := now.Add(siteTestMax).Truncate(24 * time.Hour); midnight.After(now) {
+		now = midnight.Add(time.Second)
 	}
-	s := &site{t: t, folder: t.TempDir(), today: archive.DayOf(metric.Timestamp(time.Now().UnixMicro()))}
+	s := &site{
+		t: t, folder: t.TempDir(),
+		clock: nodetest.ClockAt(t, now), today: archive.DayOf(metric.Timestamp(now.UnixMicro())),
+	}
 	s.check(os.Mkdir(s.path("store"), 0o700))
 	s.check(os.Mkdir(s.path("new"), 0o700))
 	s.start("data")
@@ -56,7 +65,7 @@ func (s *site) path(name string) string { return filepath.Join(s.folder, name) }
 
 // start returns once the node knows the cluster time.
 func (s *site) start(directory string, environment ...string) {
-	s.process = start(s.t, s.path(directory), append(environment, "SHARDS=2", "DUCKDB_THREADS=1")...)
+	s.process = start(s.t, s.path(directory), append(environment, s.clock, "SHARDS=2", "DUCKDB_THREADS=1")...)
 	s.client = connect(s.t, s.process)
 	s.check(fleet.Await(s.t.Context(), time.Minute, func(ctx context.Context) error {
 		r, err := s.client.Do(ctx, http.MethodGet, "/cluster/retention/confirm", "")

@@ -33,7 +33,7 @@ func TestLostDayCanBeGivenUp(t *testing.T) {
 		get(http.StatusOK, "/series?list=metrics", `"young"`)
 		get(http.StatusOK, "/api/v1/label/__name__/values", `"m"`)
 	}
-	age := archive.Day(time.Now().UTC().Day() + 15) // the middle of last month, which gets monthly files on any date
+	age := archive.Day(s.today.Start().Time().Day() + 15) // the middle of last month, which gets monthly files
 	s.write(age+5, age-5)
 	s.write(2, 0)
 	do(t, s.client, http.StatusNoContent, http.MethodPost, "/write", "young value=4711")

@@ -57,7 +57,7 @@ func TestRestorePastDamage(t *testing.T) {
 			s.check(err)
 			want -= lost
 		}
-		s.client = connect(t, start(t, s.path(directory)))
+		s.client = connect(t, start(t, s.path(directory), s.clock))
 		if got := s.count("m"); got != strconv.Itoa(want) || want == 2400 || want == 0 {
 			t.Errorf("%s samples, want %d and a partial loss: %s", got, want, out)
 		}

@@ -2,13 +2,11 @@ package model
 
 import (
 	"context"
-	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
@@ -103,14 +101,9 @@ func (w *world) retain(all int, kind oracle.Kind, one int) error {
 	return w.change(local, call(http.MethodPut, "/cluster/retention", policy))
 }
 
-var hasSettableClock = sync.OnceValue(func() bool {
-	info, err := buildinfo.ReadFile(nodetest.Binary())
-	return err == nil && strings.Contains(info.String(), "clockoffset")
-})
-
 // passDays sets all clocks forward, and confirms the time. Rules would have days of evaluations to catch up on.
 func (w *world) passDays() error {
-	if !hasSettableClock() || w.runsRelease() || w.has("rules") {
+	if !nodetest.HasSettableClock() || w.runsRelease() || w.has("rules") {
 		return errSkip
 	}
 	if err := w.heal(); err != nil {

@@ -22,7 +22,7 @@ import (
 const monitoringFile = "monitoring.json"
 
 // storedRules has an alert in each state that must survive. No expression reads samples, and the pending alert waits
-// for a century, so the states are the same on any date. A node catches up on at most a day of evaluations.
+// for a century, so the states are the same after any downtime. A node catches up on at most a day of evaluations.
 const storedRules = `groups:
 - name: stored
   interval: 5m
@@ -36,8 +36,7 @@ const storedRules = `groups:
 
 const (
 	storedAlerts = 4
-	// evaluationMax bounds the wait for an evaluation of storedRules. One is due at once, unless the release was
-	// recorded less than an interval ago.
+	// evaluationMax bounds the wait for an evaluation of storedRules. A recording waits for up to an interval.
 	evaluationMax = 6 * time.Minute
 )
 

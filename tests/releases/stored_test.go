@@ -184,6 +184,7 @@ func checkStored(t *testing.T, folder, data string, recorded []exchange, backlog
 		sending: backlog != nil,
 	})
 	deps.loadArchive(t, folder)
+	deps.environment = append(deps.environment, nodetest.ClockAt(t, recordedAt(t, folder).Add(*downtime)))
 	start := func() *server {
 		s := startOn(t, data, deps.environment...)
 		if monitored != nil {
@@ -298,7 +299,7 @@ func endSeries(t *testing.T, data string, deps *services) {
 	s := startOn(t, data, append(deps.environment, "SERIES_PER_SHARD_MAX=1")...)
 	filler := []byte("POST /write")
 	for i := range 16 {
-		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1 %d", i, time.Now().UnixNano())
+		filler = fmt.Appendf(filler, "\nfiller,n=%d value=1", i)
 	}
 	for _, request := range []string{string(filler), "DELETE /metrics/filler"} { // Most or all of it is rejected.
 		_, err := s.exec(t.Context(), request)

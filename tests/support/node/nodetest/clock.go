@@ -1,0 +1,33 @@
+package nodetest
+
+import (
+	"debug/buildinfo"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// HasSettableClock reports whether the server has the build tag clockoffset. Only a -binary can lack it.
+var HasSettableClock = sync.OnceValue(func() bool {
+	info, err := buildinfo.ReadFile(Binary())
+	return err == nil && strings.Contains(info.String(), "clockoffset")
+})
+
+// ClockAt returns an environment variable for servers whose clock shows at now, and runs on from there.
+//
+// A -binary without a settable clock ignores it. If that clock is earlier than at, the test is skipped.
+func ClockAt(t *testing.T, at time.Time) (variable string) {
+	t.Helper()
+	offset := time.Until(at)
+	if offset > 0 && !HasSettableClock() {
+		t.Skipf("before %s, -binary needs the build tag clockoffset", at.UTC().Format(time.RFC3339))
+	}
+	file := filepath.Join(t.TempDir(), "clock")
+	if err := os.WriteFile(file, []byte(offset.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return "CLOCK_OFFSET_FILE=" + file
+}
