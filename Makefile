@@ -78,8 +78,13 @@ release: # make archives, packages, checksums and the image of this commit's tag
 run: build ## build and start a single node on :8080 with its data in ./data; PORT=8081 make run takes another port
 	@exec ./bin/raftmetrics
 
+# Random tests use this seed, so a failure is the change's. .ci/long passes a fresh one.
+export SEED ?= 1
+export RAPID_SEED = $(SEED)
 # Many test programs contain DuckDB, which mold links faster. make lint vets the code.
-TEST = $(GO) test -vet=off $(if $(and $(IS_LINUX),$(shell command -v mold 2>/dev/null)),-ldflags=-extldflags=-fuse-ld=mold)
+LINKER = $(if $(and $(IS_LINUX),$(shell command -v mold 2>/dev/null)),-ldflags=-extldflags=-fuse-ld=mold)
+# Go's cache of results misses variables that are read before the tests begin, so it serves only the default seed.
+TEST = $(GO) test -vet=off $(LINKER) $(if $(filter-out 1,$(SEED)),-count=1)
 # Many packages wait more than they compute, so several run at once, the slowest first.
 PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
 	$(patsubst $(MODULE)%,.%,$(shell $(GO) list -find ./...))
@@ -142,6 +147,10 @@ test-slow:
 .PHONY: test-levels
 test-levels: # the storage contract at the format levels that make test omits
 	$(SHORT) ./adapters/storage/duckdb -run '^TestContractAtOldLevels$$' -old-levels
+
+.PHONY: test-sim
+test-sim: # further seeds of the simulation
+	$(TEST) -count=1 -timeout 10m ./tests/sim -first=$$(($(SEED) + 200)) -seeds=1800
 
 .PHONY: test-discovery
 test-discovery: bin/prometheus

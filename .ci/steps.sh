@@ -104,3 +104,6 @@ need promtool prometheus # for the alerts in deploy
 need chromium chromium # for tests/console
 need qemu-aarch64 qemu-user # for arm64
 need ip iproute2 # for network namespaces
+need amtool prometheus-alertmanager # what routed notifications are compared with, and its client
+need node nodejs # for tests/console/modules
+need bsdtar libarchive-tools # the tar of macOS, for deploy/machines.sh

@@ -11,11 +11,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestBackfill backfills two rules, one of which reads the other, and compares the result with their expressions at
 // each time. A series ends in between, and begins again.
 func TestBackfill(t *testing.T) {
+	seed := testseed.Get()
+	t.Logf("SEED=%d", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "2"})
 	err := during(t, n, func() {
 		end := time.Now().Add(-time.Hour).Truncate(time.Minute)
@@ -24,7 +29,7 @@ func TestBackfill(t *testing.T) {
 		for at := begin; !at.After(end); at = at.Add(15 * time.Second) {
 			for host := range 3 {
 				if since := at.Sub(begin); host > 0 || since < time.Hour || since > 3*time.Hour {
-					fmt.Fprintf(&lines, "load,host=h%d value=%d %d\n", host, rand.IntN(1000), at.UnixNano())
+					fmt.Fprintf(&lines, "load,host=h%d value=%d %d\n", host, random.IntN(1000), at.UnixNano())
 				}
 			}
 		}

@@ -10,9 +10,10 @@ import (
 	pg "github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seed = flag.Uint64("seed", rand.Uint64(), "of the random tests")
+var seed = flag.Uint64("seed", testseed.Get(), "of the random tests")
 
 func random(t *testing.T) *rand.Rand {
 	t.Helper()

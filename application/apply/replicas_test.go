@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/apply"
@@ -16,9 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var replicasSeed = flag.Uint64("replicas-seed", uint64(time.Now().UnixNano()), "seed of the test of replicas")
+var replicasSeed = flag.Uint64("replicas-seed", testseed.Get(), "seed of the test of replicas")
 
 // markedLog returns a log of writes with a mark in every tenth entry, somewhere among its commands; the
 // marks are numbered from 1.

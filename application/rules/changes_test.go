@@ -14,14 +14,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "the seed of TestRandomChangesOfGroups; 0: from the clock")
+var seedFlag = flag.Uint64("seed", 0, "the seed of TestRandomChangesOfGroups; 0: SEED, or a fresh one")
 
 // TestRandomChangesOfGroups adds, changes, removes and restores groups, before and after their stale markers are due.
 // In the end the configured rules must be recorded, and all other series must be stale.
 func TestRandomChangesOfGroups(t *testing.T) {
-	seed := cmp.Or(*seedFlag, rand.Uint64())
+	seed := cmp.Or(*seedFlag, testseed.Get())
 	t.Logf("-seed %d", seed)
 	for round := range uint64(30) {
 		synctest.Test(t, func(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // world is the storage of a cluster, linearizable, and its nodes.
@@ -276,7 +277,7 @@ type engine struct{ *node }
 
 // TestNoEvaluationIsMissedOrRepeated randomizes leaders, failing requests and clocks. Two nodes may lead for a while.
 func TestNoEvaluationIsMissedOrRepeated(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	rounds := 20
 	if testing.Short() {
 		rounds = 5

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const uuid = "0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"
 
 func TestEventIDsKeepTheirText(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	texts := []string{uuid, strings.ToUpper(uuid), "größe 1", strings.Repeat("é", metric.EventIDBytesMax/2)}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
@@ -116,7 +117,7 @@ func TestOwner(t *testing.T) {
 // TestNodesAgree checks that the order of the reports, which differs between nodes, does not matter, and that a task
 // goes to a node that has it.
 func TestNodesAgree(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	traits := []string{"empty", "mute", "failing", "alertmanager", "rejected", "leads", "cut:a", "cut:b", "cut:c"}

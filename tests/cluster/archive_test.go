@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
@@ -111,7 +112,7 @@ func startArchived(t *testing.T) *archived {
 	t.Helper()
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("-seed %d", seed)
 	tokens := filepath.Join(t.TempDir(), "tokens")

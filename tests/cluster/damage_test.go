@@ -18,10 +18,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 	"github.com/raftmetrics/raftmetrics/tests/support/tmpfs"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random queries; 0 draws one")
+var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random queries; 0: SEED, or a fresh one")
 
 // TestDamage takes away or damages files of a node that does not run, under load: it heals from the
 // others when it comes back, and nothing is lost.
@@ -31,7 +32,7 @@ func TestDamage(t *testing.T) {
 	t.Parallel()
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("replay: go test ./tests/cluster -run TestDamage -seed=%d", seed)
 	for i, c := range []struct {

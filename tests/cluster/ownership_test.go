@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // grow starts the first node alone, then grows it into a cluster as in docs/operations/membership.md. It returns when
@@ -173,7 +174,7 @@ func TestMonitoringUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

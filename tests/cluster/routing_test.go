@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var incidentsFlag = flag.Int("incidents", 6, "incidents of TestRoutingUnderFaults; the full size is 100")
@@ -197,7 +198,7 @@ func TestRoutingUnderFaults(t *testing.T) {
 	f, incidents := newRoutedFleet(t), *incidentsFlag
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("-seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // ruleGroups are the groups of the test. Each counts its own evaluations, so that one too many shows as well as one
@@ -157,7 +158,9 @@ func TestRulesSurviveFailover(t *testing.T) {
 	}
 	am := newAlertmanager(t)
 	w := ruled(t, interval, period, am)
-	random := rand.New(rand.NewPCG(uint64(time.Now().Unix()), 0))
+	seed := testseed.Get()
+	t.Logf("SEED=%d", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
 	breaks := []func(*testing.T, *fleet.Fleet, *fleet.Node){freezeProcess, isolate, cutOff, mute}
 	for i := range rounds {
 		n := w.Nodes[i%3]

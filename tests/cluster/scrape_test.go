@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var scrapesFlag = flag.Duration("scrapes", time.Hour, "with -long, how long TestScrapesWhileNodesFail scrapes")
@@ -75,7 +76,7 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 		beside = startPair(ctx, t, config)
 	}
 	awaitTargets(ctx, t, f, targets)
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	began := time.Now()
@@ -133,7 +134,7 @@ func TestScrapesWhileNodesStutter(t *testing.T) {
 	defer cancel()
 	f := form(t, 2, "PROMETHEUS_CONFIG="+clocks(t, targets))
 	awaitTargets(ctx, t, f, targets)
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	began := time.Now()
 	var nodes errgroup.Group

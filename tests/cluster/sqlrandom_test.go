@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomSQL for each cluster and storage")
@@ -28,7 +29,7 @@ var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomS
 func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
 	nodetest.Long(t)
 	t.Parallel()
-	seed := cmp.Or(*seedFlag, rand.Uint64())
+	seed := cmp.Or(*seedFlag, testseed.Get())
 	t.Logf("-seed %d", seed)
 	t.Run("one node", func(t *testing.T) {
 		p, err := node.Start(t.Context(), nodetest.Binary(), t.TempDir())

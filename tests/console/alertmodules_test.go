@@ -3,15 +3,15 @@ package console
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // seededRandom defines random(n), which returns a whole number below n.
 func seededRandom(t *testing.T) string {
 	t.Helper()
-	seed := time.Now().UnixMilli()%1_000_000 + 1
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	return fmt.Sprintf("let seed = %d; const random = (n) => (seed = seed * 48271 %% 2147483647) %% n;", seed)
 }

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // fragments are what random expressions are made of: the tokens of PromQL, and what breaks them.
@@ -59,7 +59,7 @@ func lex(u *user, texts []string) (results []lexed) {
 // lexerProperties checks that tokens add up to any text, and that valid PromQL is read as Prometheus reads it.
 func lexerProperties(t *testing.T, u *user) {
 	t.Helper()
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
 	u.module("promql/lexer")

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // wantText compares the value of a JavaScript expression, as a string.
@@ -93,7 +94,7 @@ func seriesNames(t *testing.T, u *user) {
 func selectorsOfExpressions(t *testing.T, u *user) {
 	t.Helper()
 	u.module("promql/selector")
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
 	pick := func(choices ...string) string { return choices[r.IntN(len(choices))] }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // states has the state of an alert at each evaluation at which it is active, by milliseconds since 1970.
@@ -102,7 +103,7 @@ func previewAgreesWithEvaluator(t *testing.T, u *user) {
 // evaluator's schedule and state machine.
 func previewAgreesWithAdvance(t *testing.T, u *user) {
 	t.Helper()
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	g := &rule.Group{File: "api/é", Name: strconv.Itoa(random.Int()), Interval: 7 * time.Second, QueryOffset: 3e9}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // fillPromQL returns what the console makes of each template with these values of $x, or the message of its error.
@@ -51,7 +52,7 @@ func substitution(t *testing.T, u *user) {
 	filter("host=$x", `["~a "]`, `host=~~a\x{20}`)
 
 	// Whatever the values are, Prometheus' parser finds a matcher that selects them and not their neighbours.
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	u.t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	pieces := strings.Split("a b \\ \" ' ` . * | ( ) [ { } $ $x $& # \n ü 😀 ~ ^ +", " ")

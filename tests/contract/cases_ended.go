@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var historySeed = flag.Uint64("history-seed", 0, "the seed of the random history of ended series")
@@ -153,7 +154,7 @@ func testEndedSnapshot(t env) {
 // testEndedHistory runs a long random log on few series and times, so that series end, return, lose samples and expire
 // in every order, between flushes and crashes. After a crash the log is replayed, and must give the same results.
 func testEndedHistory(t env) {
-	seed := cmp.Or(*historySeed, rand.Uint64())
+	seed := cmp.Or(*historySeed, testseed.Get())
 	t.Logf("-history-seed=%d", seed)
 	h := &endedHistory{script: &script{subject: start(t, Options{}, 1)}, random: rand.New(rand.NewPCG(seed, 0))}
 	for _, name := range []string{"m", "n"} {

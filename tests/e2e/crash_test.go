@@ -14,11 +14,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
 	killsFlag = flag.Int("kills", 50, "how often TestKill kills the server")
-	seedFlag  = flag.Uint64("seed", 0, "seed of TestKill; 0 draws one")
+	seedFlag  = flag.Uint64("seed", 0, "seed of TestKill; 0: SEED, or a fresh one")
 )
 
 // crashBase is the time of every writer's operation 0; operation n is n seconds later.
@@ -135,7 +136,7 @@ func TestKill(t *testing.T) {
 	}
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("replay: go test ./tests/e2e -run TestKill -kills=%d -seed=%d", kills, seed)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -236,7 +237,7 @@ func TestKillWhileStarting(t *testing.T) {
 	nodetest.Long(t)
 	seed := *seedFlag
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("replay: go test ./tests/e2e -run TestKillWhileStarting -seed=%d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

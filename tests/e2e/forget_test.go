@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
 	forgetSteps = flag.Int("forget-steps", 60, "how many steps TestForget takes")
-	forgetSeed  = flag.Uint64("forget-seed", 0, "seed of TestForget; 0 draws one")
+	forgetSeed  = flag.Uint64("forget-seed", 0, "seed of TestForget; 0: SEED, or a fresh one")
 )
 
 // story is a server and its expected content: every acknowledged write and deletion, applied to plain lists.
@@ -43,7 +44,7 @@ func TestForget(t *testing.T) {
 		steps = min(steps, 20)
 	}
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.Get()
 	}
 	t.Logf("-forget-seed=%d", seed)
 	s := &story{

@@ -17,9 +17,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seed = flag.Uint64("seed", rand.Uint64(), "seed of the random tests")
+var seed = flag.Uint64("seed", testseed.Get(), "seed of the random tests")
 
 const plainPanel = `{"type":"timeseries","title":"Up","targets":[{"expr":"up"}]}`
 

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seed = flag.Uint64("seed", rand.Uint64(), "of the random tests")
+var seed = flag.Uint64("seed", testseed.Get(), "of the random tests")
 
 // TestRandomTokens joins tokens with random content and expects them back. Of any prefix it expects the complete ones.
 func TestRandomTokens(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const commented = `# Owned by the web team.
@@ -119,7 +120,7 @@ const aliased = `groups:
 
 // TestRandomEdits edits files that use much of YAML, with strings that need care, and compares with a plain list.
 func TestRandomEdits(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	pieces := []string{

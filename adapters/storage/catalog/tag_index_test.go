@@ -10,11 +10,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestTagIndex compares the index with a linear scan while series are added, and for older lists.
 func TestTagIndex(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get()
 	random := rand.New(rand.NewPCG(seed, 0))
 	c, index := catalog.New(0), &catalog.TagIndex{}
 	lists := []catalog.List{}

@@ -12,16 +12,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
-	seed    = flag.Uint64("seed", uint64(time.Now().UnixNano()), "seed of the random tests")
+	seed    = flag.Uint64("seed", testseed.Get(), "seed of the random tests")
 	rewrite = flag.Bool("rewrite", false, "write the golden file again")
 )
 

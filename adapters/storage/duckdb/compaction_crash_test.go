@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // Each index of writeAndCompact adds compactedPerFlush samples of the metric cpu, which all remain, and as many of the
@@ -85,7 +86,7 @@ func compactedColumns(index uint64) outbound.Columns {
 // moments. Everything it reported as durable must be stored exactly once, with correct rollups.
 func TestKilledCompacting(t *testing.T) {
 	long(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	rewritten := false
 	random := rand.New(rand.NewPCG(seed, 0))

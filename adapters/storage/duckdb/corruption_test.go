@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // fill appends samples with the value index to hosts series of one metric, and makes them durable at index.
@@ -225,7 +226,7 @@ func TestCrashLoopWhileOpening(t *testing.T) {
 // The other shard and the instance are never affected.
 func TestDamagedFile(t *testing.T) {
 	long(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // Environment variables that make the test binary run as the process to be killed.
@@ -70,7 +71,7 @@ func write(directory string) error {
 // TestKilled kills a writing process at random moments, repeatedly on one directory: what it reported as durable
 // is stored, and any other flush is stored completely or not at all.
 func TestKilled(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})

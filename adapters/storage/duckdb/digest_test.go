@@ -8,14 +8,14 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var digestSeed = flag.Uint64("digest-seed", uint64(time.Now().UnixNano()), "seed of the digest tests")
+var digestSeed = flag.Uint64("digest-seed", testseed.Get(), "seed of the digest tests")
 
 // pair has the same shard in both adapters.
 type pair struct {

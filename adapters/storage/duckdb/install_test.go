@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // move makes a snapshot of a shard of from, and to receives it. to may be nil.
@@ -432,7 +433,7 @@ func installs(directory string) error {
 // is there completely, or a later one.
 func TestKilledInstalling(t *testing.T) {
 	long(t)
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
