@@ -83,8 +83,10 @@ export SEED ?= 1
 export RAPID_SEED = $(SEED)
 # Many test programs contain DuckDB, which mold links faster. make lint vets the code.
 LINKER = $(if $(and $(IS_LINUX),$(shell command -v mold 2>/dev/null)),-ldflags=-extldflags=-fuse-ld=mold)
+# SUMMARY runs go test -json, and ends with the skipped tests and their reasons.
+SUMMARY = $(GO) run $(MODULE)/tests/summary
 # Go's cache of results misses variables that are read before the tests begin, so it serves only the default seed.
-TEST = $(GO) test -vet=off $(LINKER) $(if $(filter-out 1,$(SEED)),-count=1)
+TEST = $(SUMMARY) $(GO) test -json -vet=off $(LINKER) $(if $(filter-out 1,$(SEED)),-count=1)
 # Many packages wait more than they compute, so several run at once, the slowest first.
 PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
 	$(patsubst $(MODULE)%,.%,$(shell $(GO) list -find ./...))
@@ -108,7 +110,6 @@ HEAVY = TestAgentsMaySendLargeBodies TestCorpusAgrees TestEqualsShards TestOpera
 	TestStatementsReadWhatTheyNeed TestSumsInEveryOperator TestTemplatesAreBounded
 # any_of is a pattern for the tests with these names.
 any_of = '^($(shell echo $(1) | tr ' ' '|'))$$'
-QUICK = $(GO) run $(MODULE)/tests/summary $(SHORT) -json
 
 .PHONY: test test-guarantees test-units
 test: ## run the quick tests, including one for each guarantee, and name those that are skipped
@@ -118,9 +119,9 @@ test: ## run the quick tests, including one for each guarantee, and name those t
 		'- all but the guarantees and golden files in $(COSTLY:./%=%)' \
 		'- $(HEAVY)' | fold -s -w 120
 test-guarantees:
-	@$(QUICK) -p 2 -run $(call any_of,$(QUICK_OF_COSTLY)) $(COSTLY)
+	@$(SHORT) -p 2 -run $(call any_of,$(QUICK_OF_COSTLY)) $(COSTLY)
 test-units:
-	@$(QUICK) -p 3 -skip $(call any_of,$(HEAVY)) $(filter-out $(COSTLY) $(NOT_QUICK),$(PACKAGES))
+	@$(SHORT) -p 3 -skip $(call any_of,$(HEAVY)) $(filter-out $(COSTLY) $(NOT_QUICK),$(PACKAGES))
 
 .PHONY: test-long
 test-long: cover test-suites test-cluster test-slow test-discovery # run the unit, end-to-end and cluster tests without -short
@@ -228,7 +229,7 @@ test-faults-all: # the same at every point; FAULTS='-depth 8 -seed 2' passes fla
 .PHONY: test-docker
 test-docker: # build the image, start the three containers and break each of them (needs a container engine)
 	tests/docker/standin-images.sh
-	RAFTMETRICS_DOCKER=1 $(GO) test -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
+	RAFTMETRICS_DOCKER=1 $(TEST) -count=1 -timeout 45m -v ./tests/docker -build-cache '$(PACKAGE_CACHE)'
 
 .PHONY: test-compose
 test-compose: build # start the three containers once, with bin/raftmetrics in the image (needs Debian 12)
@@ -254,7 +255,7 @@ NUMERIC = ./domain/aggregate ./domain/rangefunc ./domain/metric ./domain/merge .
 	./application/command ./adapters/storage/chunk ./adapters/format/decimal
 .PHONY: test-arm-numeric
 test-arm-numeric: # run the numeric tests for arm64 (needs Debian's qemu-user)
-	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -vet=off -short -timeout 30m -exec qemu-aarch64 $(NUMERIC)
+	$(SUMMARY) env CGO_ENABLED=0 GOARCH=arm64 $(GO) test -json -vet=off -short -timeout 30m -exec qemu-aarch64 $(NUMERIC)
 
 # Everything is compiled again, which is faster without debug information and the plugins for service discovery.
 ARM = $(CURDIR)/bin/arm64/raftmetrics

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 )
 
 func main() {
@@ -30,6 +31,6 @@ func run(command []string, out io.Writer) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	err = summarize(events, out)
+	err = summarize(events, out, slices.Contains(command, "-v"))
 	return errors.Join(err, events.Close(), cmd.Wait())
 }

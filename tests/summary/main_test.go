@@ -39,3 +39,15 @@ func TestSummaryOfGoTest(t *testing.T) {
 	f(examples, "Passes|Panics", false, "panic: out of range")
 	f(examples+"var _ = missing", "Passes", false, "undefined: missing")
 }
+
+func TestVerboseOutputEndsWithTheSkips(t *testing.T) {
+	const events = `{"Action":"output","Package":"p","Test":"TestA","Output":"    a_test.go:1: a figure\n"}
+{"Action":"pass","Package":"p","Test":"TestA"}
+{"Action":"output","Package":"p","Test":"TestB","Output":"    a_test.go:2: needs root\n"}
+{"Action":"skip","Package":"p","Test":"TestB"}`
+	const want = "    a_test.go:1: a figure\n    a_test.go:2: needs root\nSKIPPED: needs root\n    p TestB\n"
+	var out strings.Builder
+	if err := run([]string{"sh", "-c", `printf %s "$0"`, events, "-v"}, &out); err != nil || out.String() != want {
+		t.Errorf("%q, %v, want %q", &out, err, want)
+	}
+}

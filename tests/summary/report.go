@@ -22,15 +22,20 @@ type report struct {
 	skipped map[string][]string // names by reason
 }
 
-// summarize prints each package's result when it ends, and at last the skipped tests.
-func summarize(events io.Reader, out io.Writer) error {
+// summarize prints each package's result when it ends, and at last the skipped tests. If verbose, it prints all output
+// as it arrives.
+func summarize(events io.Reader, out io.Writer, verbose bool) error {
 	r := report{pending: map[string][]event{}, skipped: map[string][]string{}}
 	for decoder := json.NewDecoder(events); decoder.More(); {
 		var e event
 		if err := decoder.Decode(&e); err != nil {
 			return fmt.Errorf("read the output of go test -json: %w", err)
 		}
-		if _, err := io.WriteString(out, r.add(e)); err != nil {
+		text := r.add(e)
+		if verbose {
+			text = e.Output
+		}
+		if _, err := io.WriteString(out, text); err != nil {
 			return err
 		}
 	}
