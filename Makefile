@@ -146,8 +146,8 @@ test-slow:
 	$(TEST) -p 3 -parallel 3 -timeout 45m $(SLOW)
 
 .PHONY: test-levels
-test-levels: # the storage contract at the format levels that make test omits
-	$(SHORT) ./adapters/storage/duckdb -run '^TestContractAtOldLevels$$' -old-levels
+test-levels: # the storage contract at every format level
+	$(SHORT) ./adapters/storage/duckdb -run '^TestContractAtEachLevel$$' -levels
 
 .PHONY: test-sim
 test-sim: # further seeds of the simulation

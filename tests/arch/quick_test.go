@@ -76,7 +76,7 @@ func TestPromisesHaveQuickTests(t *testing.T) {
 // emulation.
 func TestEachPackageRunsOnce(t *testing.T) {
 	targets := []string{"test-discovery", "test-collector"} // of .ci/long
-	for _, m := range regexp.MustCompile(`(?m)^step .* make (cover|test\S*)$`).FindAllStringSubmatch(
+	for _, m := range regexp.MustCompile(`(?m)^\tstep .* make (cover|test\S*)$`).FindAllStringSubmatch(
 		read(t, ".ci/run"), -1) {
 		targets = append(targets, m[1])
 	}
@@ -96,6 +96,21 @@ func TestEachPackageRunsOnce(t *testing.T) {
 			t.Errorf("%s runs %d times with -short and %d without, want one or both forms once",
 				p.rel(), runs[true], runs[false])
 		}
+	}
+}
+
+func TestEveryPartOfCIRuns(t *testing.T) {
+	script := read(t, ".ci/run")
+	var parts []string
+	for _, m := range regexp.MustCompile(`(?m)^part_(\w+)\(\)`).FindAllStringSubmatch(script, -1) {
+		parts = append(parts, m[1])
+	}
+	if want := "parts=(" + strings.Join(parts, " ") + ")"; !strings.Contains(script, want) {
+		t.Errorf(".ci/run lacks %s", want)
+	}
+	workflow := read(t, ".github/workflows/ci.yml")
+	if want := "part: [" + strings.Join(parts, ", ") + "]"; !strings.Contains(workflow, want) {
+		t.Errorf("ci.yml lacks %s", want)
 	}
 }
 

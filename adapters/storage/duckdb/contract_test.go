@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"testing"
 
@@ -87,24 +86,18 @@ func long(t *testing.T) {
 	}
 }
 
-// recentLevel is the oldest format level at which TestContract runs besides the newest.
-const recentLevel cluster.FormatLevel = 6
-
 // tinyCacheBytes makes the cache evict blocks.
 const tinyCacheBytes = 16 << 10
 
 // tinySealBytes makes a seal of a few hundred samples.
 const tinySealBytes = 2 << 10
 
-var oldLevels = flag.Bool("old-levels", false, "run the contract at the format levels that TestContract omits")
+var allLevels = flag.Bool("levels", false, "run the contract at every format level")
 
-// TestContract runs the suite at recentLevel and at the newest level, with a cache that must evict blocks. Without
-// -short it also runs with a large cache, with none, and with none on files without chunks.
+// TestContract runs the suite at the newest level, with sealed files and a cache that must evict blocks. Without -short
+// it also runs with a large cache, with none, and with none on files without chunks.
 func TestContract(t *testing.T) {
 	t.Parallel()
-	for _, level := range slices.Compact([]cluster.FormatLevel{recentLevel, meta.FormatLevel()}) {
-		runContractAt(t, level)
-	}
 	runContract(t, "sealing", duckdb.Options{CacheBytesMax: tinyCacheBytes, SealBytes: tinySealBytes})
 	if testing.Short() {
 		return
@@ -115,21 +108,14 @@ func TestContract(t *testing.T) {
 	runContract(t, "plain", duckdb.Options{CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1})
 }
 
-// TestContractAtOldLevels covers all other levels, since a cluster may stay at any of them.
-func TestContractAtOldLevels(t *testing.T) {
-	if !*oldLevels {
-		t.Skip("needs -old-levels: run make test-levels")
+// TestContractAtEachLevel covers all levels, since a cluster may stay at any of them.
+func TestContractAtEachLevel(t *testing.T) {
+	if !*allLevels {
+		t.Skip("needs -levels: run make test-levels")
 	}
-	for level := cluster.FormatLevel(1); level < meta.FormatLevel(); level++ {
-		if level != recentLevel {
-			runContractAt(t, level)
-		}
+	for level := cluster.FormatLevel(1); level <= meta.FormatLevel(); level++ {
+		runContract(t, fmt.Sprint("level ", level), duckdb.Options{CacheBytesMax: tinyCacheBytes, Features: level})
 	}
-}
-
-func runContractAt(t *testing.T, level cluster.FormatLevel) {
-	t.Helper()
-	runContract(t, fmt.Sprint("level ", level), duckdb.Options{CacheBytesMax: tinyCacheBytes, Features: level})
 }
 
 func runContract(t *testing.T, name string, options duckdb.Options) {
