@@ -22,8 +22,19 @@ NO_DWARF = -gcflags=all=-dwarf=false
 help: ## list the main targets; tests/README.md and the Makefile have the others
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-16s %s\n", $$1, $$2}'
 
+# The oldest patch release of each Go version without known vulnerabilities, as in SECURITY.md.
+PATCHED_GO = 1.26.10 1.27.3
+.PHONY: check-go
+check-go:
+	@used=$$($(GO) env GOVERSION | sed -n 's/^go\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p'); \
+	for patched in $(PATCHED_GO); do \
+		if [ "$${used%.*}" = "$${patched%.*}" ] && [ "$${used##*.}" -lt "$${patched##*.}" ]; then \
+			echo "Go $$used has known vulnerabilities: for production, build with $$patched or later (see SECURITY.md)" >&2; \
+		fi; \
+	done
+
 .PHONY: build
-build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
+build: check-go ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
 	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
