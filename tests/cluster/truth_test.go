@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 )
 
@@ -39,6 +40,9 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 	t.Parallel()
 	for _, workers := range []int{0, 2} {
 		t.Run(fmt.Sprint("nodes=", workers+1), func(t *testing.T) {
+			if workers > 0 {
+				nodetest.Long(t)
+			}
 			t.Parallel()
 			store := s3test.Start(t)
 			w := startTruth(t, workers, store)

@@ -227,3 +227,43 @@ func TestKnownLogsEndAbstention(t *testing.T) {
 		c.electWithin(abstainTicks)
 	})
 }
+
+// TestVoteSurvivesACrash has a replica vote in a term that it has stored already. The vote must be on disk before it is
+// sent, or a restart would allow a second one, and with it two leaders.
+func TestVoteSurvivesACrash(t *testing.T) {
+	c := newCluster(t, Limits{}, 1, 2, 3, 4, 5)
+	leader := c.leader()
+	c.commitWithout(leader)
+	others := c.others(leader)
+	voter, outdated, first, second := others[0], others[1], others[2], others[3]
+	status := leader.core.Status()
+	var granted, rejected []uint64
+	c.drop = func(m *raftpb.Message) bool {
+		if m.GetType() == raftpb.MsgVoteResp && m.GetReject() {
+			rejected = append(rejected, m.GetTo())
+		} else if m.GetType() == raftpb.MsgVoteResp {
+			granted = append(granted, m.GetTo())
+		}
+		return true
+	}
+	requestVote := func(candidate *member, lastIndex uint64) {
+		c.step(voter, Receive{Message: &raftpb.Message{
+			Type: raftpb.MsgVote.Enum(), From: &candidate.id, To: &voter.id,
+			Term: new(status.Term + 1), LogTerm: &status.Term, Index: &lastIndex,
+		}})
+	}
+
+	c.start(voter) // It forgets its leader, and so listens to candidates.
+	requestVote(outdated, status.Commit-1)
+	voter.holdAppends = true
+	requestVote(first, status.Commit)
+	if len(granted) > 0 {
+		t.Fatal("the vote was sent before it was written")
+	}
+	c.release(voter)
+	c.start(voter)
+	requestVote(second, status.Commit)
+	if !slices.Equal(granted, []uint64{first.id}) || !slices.Equal(rejected, []uint64{outdated.id, second.id}) {
+		t.Errorf("voted for %v and rejected %v, want a vote for %d only", granted, rejected, first.id)
+	}
+}

@@ -12,7 +12,8 @@ import (
 )
 
 // TestQueriesOfMemoryDoNotWaitForACommit stops a commit that removes rows. A query of the memtable must return
-// meanwhile, and one of the file must have the right result afterwards.
+// meanwhile, and one of the file must have the right result afterwards. A read that has begun meanwhile must notice a
+// later removal.
 func TestQueriesOfMemoryDoNotWaitForACommit(t *testing.T) {
 	t.Parallel()
 	const samples = 1000
@@ -55,9 +56,23 @@ func TestQueriesOfMemoryDoNotWaitForACommit(t *testing.T) {
 		appendNoise(t, s, "cpu", 100, 7)
 		running.Go(func() { check(0, wantStored) })
 		check(100, 7)
+		isUnchanged, err := s.WatchBesideCommits(0)
+		if err != nil || !isUnchanged() {
+			t.Errorf("%s: a read beside the commit must be repeated: %v", name, err)
+		}
 		close(resume)
 		running.Wait()
 		check(0, wantStored)
+
+		cutAndFlush(t, s, 4)
+		_, err = s.Delete(t.Context(), 0, outbound.Deletion{
+			Metric: everything(t).Metric(), Range: between(t, 100*shardfile.DayMicros, 101*shardfile.DayMicros),
+		})
+		must(t, err)
+		cutAndFlush(t, s, 5)
+		if isUnchanged() {
+			t.Errorf("%s: a read beside the commit overlooks a later deletion", name)
+		}
 	}
 	for _, cacheBytes := range []int64{-1, 64 << 20} {
 		f("a compaction", cacheBytes, 2*samples, func(s *duckdb.Store) error {

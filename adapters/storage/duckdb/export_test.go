@@ -192,3 +192,18 @@ func (s *Store) HoldHead(ctx context.Context, during func()) error {
 		return nil
 	})
 }
+
+// WatchBesideCommits begins a read that does not wait for a running commit, and returns the check at its end.
+func (s *Store) WatchBesideCommits(id shard.ID) (isUnchanged func() bool, err error) {
+	r, err := s.replica(id)
+	if err != nil {
+		return nil, err
+	}
+	err = besideCommits([]read.Shard{r}, func(shards []read.Shard) error {
+		then, release := shards[0].Watch(false)
+		release()
+		isUnchanged = func() bool { return shards[0].Unchanged(then) }
+		return nil
+	})
+	return isUnchanged, err
+}
