@@ -35,7 +35,11 @@ func testName(t rapid.TB) metric.Metric {
 func drawQuery(t *rapid.T) aggregate.Query {
 	window, err := calendar.WindowOf(rapid.SampledFrom([]int64{0, 100}).Draw(t, "window"))
 	if rapid.Bool().Draw(t, "calendar") {
-		window, err = calendar.LocalWindow(0, 2,
+		span, months := int64(0), int64(2)
+		if rapid.Bool().Draw(t, "days") {
+			span, months = 86_400_000_000, 0
+		}
+		window, err = calendar.LocalWindow(span, months,
 			[]calendar.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
 	}
 	if err != nil {
