@@ -118,7 +118,8 @@ HEAVY = TestAgentsMaySendLargeBodies TestCorpusAgrees TestEqualsShards TestOpera
 	TestReleaseSkipsOnlyNamedSteps TestRequiredDeletionIsRecordedOrRejected TestRunawayStatementsEnd \
 	TestSalvageOmitsOnlyDamagedBlocks TestSelectionsKeepResults TestShrinkFreesWhatStatementsLeaveBehind \
 	TestSmallNodeKeepsLogSmall TestSmallestMemtableAcceptsLargeBatches TestStatementsAreCached \
-	TestStatementsReadWhatTheyNeed TestSumsInEveryOperator TestTemplatesAreBounded
+	TestStatementsReadWhatTheyNeed TestSumsInEveryOperator TestTemplatesAreBounded \
+	TestEachPackageRunsOnce TestInstallBuildsOnlyAsTheUser TestRepositoryIsSelfContained
 # any_of is a pattern for the tests with these names.
 any_of = '^($(shell echo $(1) | tr ' ' '|'))$$'
 

@@ -10,6 +10,7 @@ import (
 // TestRulesOverTheAPI sets a rule file on a node that has none, waits until the rule has recorded something, and finds
 // the file again after a restart.
 func TestRulesOverTheAPI(t *testing.T) {
+	t.Parallel()
 	environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 	const file = "groups:\n- name: web\n  interval: 1s\n  rules:\n  - record: load:max\n    expr: max(load)\n"
 	n := newNode(t, environment)
@@ -60,6 +61,7 @@ func TestRulesOverTheAPI(t *testing.T) {
 const experimentalRules = `groups: [{name: g, rules: [{alert: A, expr: 'sort_by_label(up, "job")'}]}]`
 
 func TestStoredRulesThatDoNotLoad(t *testing.T) {
+	t.Parallel()
 	environment := map[string]string{
 		"DATA_DIR": t.TempDir(), "SHARDS": "1", "ENABLE_FEATURE": "promql-experimental-functions",
 	}

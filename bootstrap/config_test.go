@@ -101,6 +101,7 @@ func rewrite(t *testing.T, path, content string) {
 
 // TestTokensAreReloaded changes TOKENS_FILE of a running node. An invalid file leaves the tokens as they are.
 func TestTokensAreReloaded(t *testing.T) {
+	t.Parallel()
 	path := write(t, "grafana read first-token\n")
 	c, err := load(map[string]string{
 		"STORAGE": "memory", "DATA_DIR": t.TempDir(), "TOKENS_FILE": path, "BIND_ADDR": "127.0.0.1",
@@ -145,6 +146,7 @@ func TestTokensAreReloaded(t *testing.T) {
 // TestFilesWithProblems breaks files of a running node. It keeps their previous content, and /health reports the
 // problem until they are fixed.
 func TestFilesWithProblems(t *testing.T) {
+	t.Parallel()
 	tokens := write(t, "grafana read grafana-token\n")
 	root := writeInPublicDir(t, "first-root-token\n")
 	nodes := write(t, "secret-of-the-nodes")

@@ -98,6 +98,7 @@ func TestForwardedDevelopmentTokenIsAProblem(t *testing.T) {
 }
 
 func TestAlertsAreStoredBeyondLimits(t *testing.T) {
+	t.Parallel()
 	f := func(file string, freeBytes int64, rejected int) {
 		t.Helper()
 		c, err := load(map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "1", "SERIES_PER_SHARD_MAX": "1"},

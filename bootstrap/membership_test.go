@@ -116,6 +116,7 @@ func runLogged(t *testing.T, id string, role cluster.Role, environment ...string
 func (n *Node) message() string { return n.health.Health(context.Background()).Message }
 
 func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
+	t.Parallel()
 	first, _ := runLogged(t, "worker-1", cluster.Worker)
 	second, rejectedLog := runLogged(t, "worker-1", cluster.Worker)
 	_, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS",
@@ -132,6 +133,7 @@ func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
 }
 
 func TestWrongTokenIsLoggedOnBothNodes(t *testing.T) {
+	t.Parallel()
 	worker, workerLog := runLogged(t, "worker-1", cluster.Worker, "AUTH_TOKEN", "another-token")
 	control, controlLog := runLogged(t, "control-1", cluster.Control, "WORKER_HOSTS", worker.Addr().String())
 	const differs = "AUTH_TOKEN or CLUSTER_SECRET differs between node control-1"
@@ -166,6 +168,7 @@ func outsider(t *testing.T, clusterID string) *link.Dialer {
 }
 
 func TestRejectedNodeReportsWhyUntilItJoins(t *testing.T) {
+	t.Parallel()
 	worker, workerLog := runLogged(t, "worker-1", cluster.Worker)
 	reject := func(clusterID, reason string) {
 		t.Helper()

@@ -32,6 +32,7 @@ func logged(t *testing.T, environment map[string]string) (*Node, *testLog) {
 
 // TestHealthWarnsOfTheSeriesLimit fills a metric up to its series limit.
 func TestHealthWarnsOfTheSeriesLimit(t *testing.T) {
+	t.Parallel()
 	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "SERIES_PER_METRIC_MAX": "5"})
 	if err := during(t, n, func() {
 		for i := range 5 {
@@ -55,6 +56,7 @@ func TestHealthWarnsOfTheSeriesLimit(t *testing.T) {
 
 // TestHealthWarnsOfCertificateExpiry starts with a certificate that expires soon, and replaces it.
 func TestHealthWarnsOfCertificateExpiry(t *testing.T) {
+	t.Parallel()
 	pair := func(left time.Duration) *certs.Pair { return certs.New(t, "localhost", time.Now().Add(left), nil) }
 	environment := certified(t, pair(13*24*time.Hour))
 	n, log := logged(t, environment)

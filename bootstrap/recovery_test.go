@@ -15,6 +15,7 @@ import (
 
 // TestSingleNodeRecoversWithoutItsLog corrupts the log of a node whose samples are all flushed.
 func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
+	t.Parallel()
 	for how, damage := range map[string]func(t *testing.T, log string){
 		"removed": func(t *testing.T, log string) {
 			t.Helper()

@@ -94,6 +94,7 @@ func TestRetention(t *testing.T) {
 // TestOperatorConfirmsAClockJump starts a node whose clock is forty days ahead of its last run. Neither time nor a new
 // policy deletes anything until an operator confirms the clock.
 func TestOperatorConfirmsAClockJump(t *testing.T) {
+	t.Parallel()
 	folder := t.TempDir()
 	environment := map[string]string{"DATA_DIR": folder, "SHARDS": "2", "RETENTION": "30d"}
 	count := func(n *Node, want string) {
@@ -193,6 +194,7 @@ func TestWarnsOfAnotherRetention(t *testing.T) {
 }
 
 func TestMistakenPatternInTheOption(t *testing.T) {
+	t.Parallel()
 	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "RETENTION": "30d,db.*=1y,http_.*=5y"})
 	if err := during(t, n, func() {
 		log.await(t, "member of the cluster")
