@@ -288,3 +288,19 @@ func TestWithoutPlugins(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotedNullLeavesTheDefaultRegex(t *testing.T) {
+	s, dir := open(t)
+	if err := use(t, s, dir, `scrape_configs:
+- {job_name: first, relabel_configs: [{source_labels: [code], regex: "null", action: drop}]}
+- {job_name: second, relabel_configs: [{source_labels: [owner], target_label: team}]}
+`); err != nil {
+		t.Fatal(err)
+	}
+	setup := s.Current()
+	for i, want := range []string{"null", "(.*)"} {
+		if got := setup.Config.ScrapeConfigs[i].RelabelConfigs[0].Regex.String(); got != want {
+			t.Errorf("job %d has the regex %q, want %q", i, got, want)
+		}
+	}
+}
