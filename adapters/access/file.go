@@ -31,7 +31,7 @@ const (
 const (
 	lineFormat = `name scope[,scope] token, with the scopes read, write and admin; read and write may have a ` +
 		`pattern, such as read{team="a"}`
-	limitFormat = "until=2027-01-31, requests-at-once=20 or samples-per-second=10000, each once"
+	limitFormat = "until=YYYY-MM-DD, requests-at-once=20 or samples-per-second=10000, each once"
 )
 
 // IsToken reports whether text can be a token: 8 to 4096 printable ASCII characters without spaces.
@@ -240,7 +240,7 @@ func parseUntil(text string) (time.Time, error) {
 	}
 	if later, err := calendar.ParseTime("until", text, now.Add(time.Hour), true); err != nil || later != at {
 		return time.Time{}, fault.Field("until", "is "+strconv.Quote(text)+", which depends on when the file is read",
-			"a day such as 2027-01-31")
+			"a day as YYYY-MM-DD")
 	}
 	return at.Time(), nil
 }

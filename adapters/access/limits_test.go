@@ -63,7 +63,7 @@ func TestInvalidLines(t *testing.T) {
 		`a read secret-token until=yesterday`:                       "ends at a wrong time",
 		`a read secret-token until=now/y`:                           "ends at a wrong time",
 		`a read secret-token until=-1d`:                             "depends on when the file is read",
-		`a read secret-token requests-at-once=0`:                    "expected until=2027-01-31, requests-at-once=20",
+		`a read secret-token requests-at-once=0`:                    "expected until=YYYY-MM-DD, requests-at-once=20",
 		`a read secret-token requests-at-once=1 requests-at-once=2`: "each once",
 		`a read until=2027-01-31 secret-token`:                      "a word after the token",
 	} {
