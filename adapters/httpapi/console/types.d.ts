@@ -16,6 +16,8 @@ interface Query {
   unit: string;
   /** How a stat reduces a range query; see reduce.js. */
   reduce: string;
+  /** The minimum step of an imported panel. */
+  step: string;
   /** "1" scales a stack to 100 %. */
   shares: string;
   span: string;

@@ -122,7 +122,10 @@ export class Chart {
       const [left, right] = [bar.start, bar.end].map((end) => this.plot.x(end));
       pen.fillStyle = this.plot.palette.selection;
       pen.fillRect(left, this.plot.top, right - left, this.plot.height);
-      this.fillTip(time, rows, (left + right) / 2, period(bar, this.plot.layout.calendar));
+      const [own, ...others] = new Set(rows.map((row) => row.line.period));
+      const title = own === undefined || others.length > 0 ? period(bar, this.plot.layout.calendar) :
+        period({ start: bar.end - own, end: bar.end });
+      this.fillTip(time, rows, (left + right) / 2, title);
       return;
     }
     const x = this.plot.x(time);

@@ -1,27 +1,25 @@
 // @ts-check
 // Names what a query does to the samples behind each of its values.
 
-import { units } from "../base/format.js";
+import { milliseconds, units } from "../base/format.js";
 import { selectorsIn } from "../promql/selector.js";
+import { barPeriodOf, hasTotal } from "./bars.js";
 import { coarseInterval } from "./events.js";
 import { functionOf, isAggregate, labelOf } from "./functions.js";
+import { followsWindows } from "./languages.js";
 import { reducerOf } from "./reduce.js";
 import { averagesSamples } from "./translate.js";
-import { widthOf, windowOf } from "./windows.js";
+import { promDuration, widthOf, windowOf } from "./windows.js";
 
 const last = "last sample";
 
 /**
- * impliedReduction returns the function that reduces several samples of a series to one value, if the query does not
+ * impliedReduction returns the function that reduces several samples of a series to one value, if the form does not
  * name it, and otherwise "". The spacing of the query must have been measured.
  * @param {Query} query
  */
 function impliedReduction(query) {
   const width = query.view === "" ? widthOf(windowOf(query)) : 0;
-  if (query.mode === "promql") {
-    const readsInstants = !query.promql.replace(/"(\\.|[^"\\])*"/g, "").includes("[");
-    return readsInstants && width > units.m && selectorsIn(query.promql).length > 0 ? last : "";
-  }
   if (!["series_each", "series_avg", "series_sum"].includes(functionOf(query))) return "";
   if (query.agg !== "series_sum" && averagesSamples(query)) return "average";
   const { interval, regular, events } = query.spacing;
@@ -56,10 +54,26 @@ function describe(query) {
 
 /** @param {Query} query */
 function describeImplied(query) {
-  const reducer = reducerOf(query);
-  if (reducer !== undefined) return reducer.label;
+  if (query.mode === "promql") return [reducerOf(query)?.label, describeStep(query)].filter(Boolean).join(", ");
   const implied = impliedReduction(query);
   if (implied === "") return "";
   if (query.view === "") return `${implied} per ${windowOf(query)}`;
   return implied === last ? last : `${implied} of the last ${windowOf(query)}`;
+}
+
+/**
+ * describeStep names the step of PromQL where its reader would expect another, or more than one sample of it.
+ * @param {Query} query
+ */
+function describeStep(query) {
+  const step = windowOf(query);
+  const isLonger = widthOf(step) > milliseconds(query.step);
+  const period = followsWindows(query) ? undefined : barPeriodOf(query);
+  if (period !== undefined) return `a bar each ${step}, for the last ${promDuration(period)}`;
+  const isPerStep = hasTotal(query.promql) && /\[\s*\$\{?__(rate_)?interval/.test(query.promql);
+  if (isLonger && isPerStep) return `per ${step}, not per ${query.step}`;
+  if (query.view !== "") return "";
+  const readsInstants = !query.promql.replace(/"(\\.|[^"\\])*"/g, "").includes("[");
+  if (readsInstants && widthOf(step) > units.m && selectorsIn(query.promql).length > 0) return `${last} per ${step}`;
+  return isLonger ? `step ${step}` : "";
 }

@@ -52,7 +52,7 @@ function prepare(chart, signal) {
 function inCommonWindows(all) {
   if (all.length < 2 || all[0].window !== "auto" || !(hasBars(all[0]) || isStacked(all[0]))) return all;
   const window = all.map(windowOf).reduce((a, b) => (widthOf(b) > widthOf(a) ? b : a));
-  return all.map((query) => ({ ...query, window, step: window }));
+  return all.map((query) => ({ ...query, window, commonWindow: window }));
 }
 
 // runInstant is like runQueries for a stat or table. Each of rows has the labels, name, value and unit of a series, and
@@ -126,7 +126,7 @@ function linesOf(response, query, analysis) {
     mirrored: query.mirror === "1", unstacked: query.unstacked === "1",
   };
   const kept = (keepsBothEnds(query) ? outermost : greatest)(all, linesMax(query));
-  return { series: kept.map((one) => ({ ...one, ...common })), received: all.length };
+  return { series: kept.map((one) => ({ ...common, ...one })), received: all.length };
 }
 
 // ofSeveral makes a series' names say which of several queries it belongs to, unless a template names it.

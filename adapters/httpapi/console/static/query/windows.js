@@ -13,21 +13,25 @@ export const calendar = { "1d": 1, "1w": 7, "1mo": 30, "1y": 365 };
 
 // Each point has two pixels or more, and bars need more than lines.
 const pointsMax = (query) => Math.min(query.top === "all" || hasBars(query) ? 100 : 400, innerWidth / 2);
+const stepsMax = 1100; // at the minimum step of a panel, which its title may name: three years of days
 const pointsMin = 60; // below which a chart is not smoothed more than it must be
 const assumedInterval = units.m; // Prometheus' default scrape interval
 
 // windowOf returns the window to query: the selected one, or the smallest that gives few enough points and suits the
 // spacing of the samples. PromQL at fixed steps has no months and years.
 export function windowOf(query) {
-  const isListed = [...windows, query.step].includes(query.window) || (query.window in monthsIn && hasWindows(query));
+  const isListed = [...windows, query.step, query.commonWindow].includes(query.window) ||
+    (query.window in monthsIn && hasWindows(query));
   if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
   const { from, to } = range(query);
   const { spacing } = query;
   const least = (to - from) / pointsMax(query);
   const cutsWindows = languageOf(query).cutsWindows(query);
   const fits = (width) => (cutsWindows ? isEven(width, spacing, to - from) : width >= spacing.interval);
+  const minimum = milliseconds(query.step); // of an imported panel
+  if (to - from <= stepsMax * minimum && (fits(minimum) || minimum >= 2 * spacing.interval)) return query.step;
   const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
-  return milliseconds(query.step) > milliseconds(window) ? query.step : window; // the minimum of an imported panel
+  return minimum > milliseconds(window) ? query.step : window;
 }
 
 // isEven reports whether windows of a width hold about equally many samples of each series. Unless the samples keep

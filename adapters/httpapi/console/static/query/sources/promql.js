@@ -4,10 +4,12 @@
 import { request, url } from "../../base/api.js";
 import { runsMax, runsOf, windowAt, windowsMax } from "../../base/calendar.js";
 import { counted } from "../../base/format.js";
+import { barPeriodOf, hasTotal, lastBarOf } from "../bars.js";
 import { formCaveats, translationCaveats } from "../caveats.js";
 import { isAcrossSeries } from "../functions.js";
 import { followsWindows } from "../languages.js";
 import { seriesOf } from "../lines.js";
+import { hasBars } from "../look.js";
 import { countSeries, isTruncation } from "../omitted.js";
 import { comparesSamples, growsWithWindow } from "../queryanalysis.js";
 import { iso, range } from "../range.js";
@@ -50,10 +52,15 @@ export const promql = {
     /** @type {import("./source.js").Series[]} */
     const all = seriesOf(response, query);
     const step = widthOf(windowOf(query));
+    if (followsWindows(query)) {
+      const partial = partialTimes(query);
+      return all.map((one) => ({ ...one, step, partial }));
+    }
+    const period = barPeriodOf(query);
+    const additive = hasBars(query) ? hasTotal(query.promql) && !period : promql.addsOverTime(query, analysis);
     const lastTimes = new Set(all.flatMap(({ points }) => points.at(-1)?.[0] ?? []));
-    const isShortened = !followsWindows(query) && promql.addsOverTime(query, analysis);
-    const partial = isShortened ? [...lastTimes].filter((time) => time % step !== 0) : partialTimes(query);
-    return all.map((one) => ({ ...one, step, partial }));
+    const partial = additive ? [...lastTimes].filter((time) => time % step !== 0) : [];
+    return all.map((one) => ({ ...one, step, period, partial, additive }));
   },
 
   values({ data: { resultType, result } }) {
@@ -73,8 +80,8 @@ export const promql = {
 
   caveats: async (query, signal) => await translationCaveats(query, signal) ?? windowCaveats(query),
 
-  // An increase at fixed steps does not count: its last step keeps the full range, because a part of it may hold only
-  // one sample.
+  // An increase at fixed steps does not count: the last point of its line keeps the full range, because a part of it
+  // may hold only one sample.
   addsOverTime: (query, analysis) => growsWithWindow(analysis) && (followsWindows(query) || !comparesSamples(analysis)),
 
   isOrdered: (analysis) => analysis?.sorts ?? false,
@@ -156,8 +163,9 @@ function stepRequests(query, analysis) {
   const steps = rangeRequest(query, expand(query), { start: Math.floor(range(query).from / step) * step, end, step });
   if (end % step === 0 || analysis?.usesStartOrEnd) return [steps]; // a second request has another start and end
   // A whole step would overlap the one before, and count its samples twice.
-  const last = expand(query, { step: promql.addsOverTime(query, analysis) && !reducerOf(query) ? end % step : step });
-  return [steps, rangeRequest(query, last, { start: end, end, step })];
+  const lastStep = promql.addsOverTime(query, analysis) && !reducerOf(query) ? end % step : step;
+  const last = hasBars(query) ? lastBarOf(query, end % step) : expand(query, { step: lastStep });
+  return last === undefined ? [steps] : [steps, rangeRequest(query, last, { start: end, end, step })];
 }
 
 /**

@@ -21,6 +21,8 @@ import { sql } from "./sql.js";
  * @property {object} labels
  * @property {[time: number, value: number | null, samples?: number][]} points
  * @property {number} [step] the distance between its times, unless the query chose them
+ * @property {number} [period] the time that each of its bars covers, if that is not the step
+ * @property {boolean} [additive] in place of what addsOverTime says
  * @property {number[]} [partial] the times whose values cover only a part of their window
  * @property {number[]} [omit] those of them that would mislead if they were drawn
  * @property {number} [collapsed] how many values it lacks, because they share their time with another

@@ -1,0 +1,85 @@
+// @ts-check
+// The bars of PromQL at fixed steps. A bar stands for the time since the step before, while the ranges in its
+// expression decide which time its value covers.
+
+import { significant, tokenize } from "../promql/lexer.js";
+import { parseDuration } from "../promql/ruleexpr.js";
+import { hasBars } from "./look.js";
+import { fillVariables, promDuration, widthOf, windowOf } from "./windows.js";
+
+/** @typedef {{ kind: string, text: string }} Token */
+
+const totals = ["increase", "delta", "sum_over_time", "count_over_time", "changes", "resets"];
+const tolerance = 0.1; // of a step; $__rate_interval exceeds it by one sample
+
+/**
+ * hasTotal reports whether an expression adds something up over a range. Unlike the node's analysis it includes
+ * quotients, such as watt-hours / 1000.
+ * @param {string} promql
+ */
+export const hasTotal = (promql) =>
+  tokenize(promql).some((token) => token?.kind === "function" && totals.includes(token.text));
+
+/**
+ * lengthsAfter returns the tokens that follow "[" or "offset", each with its milliseconds.
+ * @param {string} word
+ * @param {Token[]} tokens
+ * @param {Query} query
+ */
+function lengthsAfter(word, tokens, query) {
+  /** @type {Token[]} */
+  const all = significant(tokens);
+  return all.filter((_, i) => all[i - 1]?.text.toLowerCase() === word).map((token) => {
+    const text = fillVariables(token.text, query);
+    return { token, ms: parseDuration(text) || 1000 * Number(text) };
+  });
+}
+
+/**
+ * barPeriodOf returns the milliseconds that each bar of a total covers, if that is not its step.
+ * @param {Query} query
+ */
+export function barPeriodOf(query) {
+  if (!hasBars(query) || !hasTotal(query.promql)) return undefined;
+  const step = widthOf(windowOf(query));
+  const longest = Math.max(0, ...lengthsAfter("[", tokensOf(query), query).map(({ ms }) => ms));
+  return Math.abs(longest - step) > tolerance * step ? longest : undefined;
+}
+
+/** @param {Query} query */
+const tokensOf = ({ promql }) => /** @type {Token[]} */ (tokenize(promql));
+
+/**
+ * mayConvertTime finds a constant such as 7, 24 or 3600, which is right only for the range that its author wrote.
+ * @param {Token} token
+ */
+const mayConvertTime = ({ kind, text }) =>
+  kind === "number" && Number(text) > 0 && [6, 7].some((factor) => Number(text) % factor === 0);
+
+/**
+ * lastBarOf returns the expression for the bar of a step that has only begun, or undefined if there is none that would
+ * leave out the step before.
+ * @param {Query} query
+ * @param {number} elapsed the milliseconds of that step
+ * @returns {string | undefined}
+ */
+export function lastBarOf(query, elapsed) {
+  const step = widthOf(windowOf(query));
+  const period = barPeriodOf(query);
+  if (period !== undefined) {
+    const isMovingTotal = period >= 2 * step;
+    return isMovingTotal || period <= elapsed ? fillVariables(query.promql, query) : undefined;
+  }
+  const tokens = tokensOf(query);
+  const [ranges, offsets] = ["[", "offset"].map((word) => lengthsAfter(word, tokens, query));
+  const isStep = (/** @type {{ ms: number }} */ { ms }) => Math.abs(ms - step) <= tolerance * step;
+  // A meter's reading minus that of a step before is the total of a whole step.
+  if (offsets.some(isStep) && !hasTotal(query.promql)) return undefined;
+  const wholeSteps = ranges.filter(isStep);
+  if (wholeSteps.length > 0 && tokens.some(mayConvertTime)) return undefined;
+  for (const { token } of wholeSteps) {
+    if (token.kind !== "variable") token.text = "$__interval";
+  }
+  for (const { token, ms } of offsets.filter(isStep)) token.text = promDuration(ms);
+  return fillVariables(tokens.map(({ text }) => text).join(""), query, { step: elapsed });
+}
