@@ -6,8 +6,9 @@ import { hasDates } from "../query/fit.js";
 import { isTimeWeighted } from "../query/functions.js";
 import { lookOf, looks } from "../query/look.js";
 import {
-  another, functions, hasInput, hasRange, moves, parseFilter, queries, queriesMax, read, spans, together, unitAfterEdit,
+  another, functions, hasInput, hasRange, moves, parseFilter, queries, queriesMax, read, spans, together,
 } from "../query/query.js";
+import { endedOfQuery, noQuerySettings } from "../query/settings.js";
 import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
 import { promqlEditor } from "../widgets/editor.js";
@@ -140,14 +141,15 @@ function queryFields(query, i, { suggestions, run, remove }) {
   };
   const fields = (source[query.mode] ?? source.form)();
   const unit = select("unit", [["", "auto"], ...unitChoices]);
-  tieUnit(query, unit, fields.querySelector("input, textarea"));
   const label = `Remove query ${i + 1}`;
-  return el("div", { class: "query", role: "group", "aria-label": `Query ${i + 1}` },
+  const group = el("div", { class: "query", role: "group", "aria-label": `Query ${i + 1}` },
     fields,
     el("div", { class: "fields" },
       grow(field("Legend", input("legend", "{{instance}}"))),
       field("Unit", unit),
       remove && el("button", { type: "button", class: "quiet", onclick: remove, "aria-label": label }, "Remove")));
+  tieSettings(query, group, fields.querySelector("input, textarea"));
+  return group;
 }
 
 // functionFields labels the controls of a draft's function and hold. The second shows only where it applies.
@@ -161,16 +163,21 @@ function functionFields(draft, agg, hold) {
   return [grow(field("Function", agg)), optional];
 }
 
-// tieUnit resets the unit of a draft for as long as its source names other metrics than when the unit was chosen.
-function tieUnit(draft, select, source) {
+// tieSettings resets the settings of a draft, such as its unit and its mappings, for as long as its source names other
+// metrics than they were chosen for.
+function tieSettings(draft, group, source) {
   let chosen = { ...draft };
-  select.addEventListener("change", () => {
-    chosen = { ...draft };
-  });
   for (const event of ["input", "change"]) {
-    source.addEventListener(event, () => {
-      draft.unit = unitAfterEdit(chosen, { ...draft, unit: chosen.unit });
-      select.value = draft.unit;
+    group.addEventListener(event, ({ target }) => {
+      const names = Object.keys(noQuerySettings);
+      const controlOf = (name) => group.querySelector(`[name|="${name}"]`);
+      if (names.map(controlOf).includes(target)) chosen = { ...draft };
+      if (target !== source) return;
+      const settings = { ...chosen, ...endedOfQuery(chosen, draft) };
+      for (const name of names) {
+        draft[name] = settings[name];
+        if (controlOf(name) !== null) controlOf(name).value = draft[name];
+      }
     });
   }
 }

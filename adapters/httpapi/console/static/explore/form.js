@@ -6,8 +6,11 @@ import { groupedFunctions, isTimeWeighted, newFunction } from "../query/function
 import { languages } from "../query/languages.js";
 import { lookAfterEdit } from "../query/look.js";
 import {
-  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together, unitAfterEdit,
+  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together,
 } from "../query/query.js";
+import { reducerOf } from "../query/reduce.js";
+import { endedOfChart, endedOfQuery } from "../query/settings.js";
+import { asForm } from "../query/spacing.js";
 import { translatedView, translation } from "../query/translate.js";
 import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
@@ -30,8 +33,9 @@ export function form(chart, { suggestions, go, disclosure }) {
   const rows = all.map((_, i) => {
     const remove = all.length > 1 && (() => go(together(all.toSpliced(i, 1))));
     const edit = (next) => {
-      const edited = all.with(i, { ...next, unit: unitAfterEdit(all[i], next) });
-      go({ ...afterEdit(chart, together(edited)), ...lookAfterEdit(all.filter(hasInput), edited.filter(hasInput)) });
+      const edited = all.with(i, { ...next, ...endedOfQuery(all[i], next) });
+      const look = lookAfterEdit(all.filter(hasInput), edited.filter(hasInput));
+      go({ ...afterEdit(chart, together(edited)), ...endedOfChart(all, edited), ...look });
     };
     return row(chart, i, { suggestions, go: edit, remove });
   });
@@ -70,23 +74,28 @@ function row(chart, i, { suggestions, go, remove }) {
       title: "Remove this query",
     }, "×"),
     isForm && about(query.metric, suggestions),
-    isForm && query.filters.length > 0 && chips(query, go));
+    isForm && query.filters.length > 0 && chips(query, go),
+    settingChips(query, go));
 }
 
 function languageTabs(all, i) {
   const tab = ([mode, { label }]) => el("a", {
-    href: address(together(all.with(i, inMode(all[i], mode)))), "aria-current": mode === all[i].mode ? "true" : null,
+    href: address(inMode(all, i, mode)), "aria-current": mode === all[i].mode ? "true" : null,
   }, label);
   return Object.entries(languages).map(tab);
 }
 
-// inMode switches the query language, starting from the form's query unless that editor has the user's own text.
-function inMode(query, mode) {
+// inMode returns the chart with its query i in another language, which starts from the form's query unless that editor
+// has the user's own text.
+function inMode(all, i, mode) {
+  const query = all[i];
   const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
   const next = { ...before, mode };
   const translates = !hasInput(next) && query.metric !== "";
-  if (!translates) return { ...next, unit: unitAfterEdit(before, next) };
-  return { ...next, [mode]: translation(query, mode), unit: unitAfterEdit(before, { ...next, mode: "form" }) };
+  const origin = translates ? asForm(next) : next;
+  const switched = { ...next, ...endedOfQuery(before, origin) };
+  if (translates) switched[mode] = translation(query, mode);
+  return { ...together(all.with(i, switched)), ...endedOfChart(all.with(i, before), all.with(i, origin)) };
 }
 
 function choice(query, suggestions, open, called) {
@@ -132,6 +141,24 @@ function chips(query, go) {
   const remove = (filter) => go({ ...query, promql: "", sql: "", filters: query.filters.filter((f) => f !== filter) });
   return el("div", { class: "chips" }, query.filters.map((filter) =>
     el("button", { type: "button", onclick: () => remove(filter), "aria-label": `Remove ${filter}` }, filter, " ×")));
+}
+
+// The settings of an imported query that change its values or their texts, and have no field.
+const settingLabels = {
+  mappings: () => "value mappings",
+  reduce: (query) => reducerOf(query) && `${reducerOf(query).label || "last value"} of the time range`,
+  step: ({ step }) => `minimum step ${step}`,
+  mirror: () => "below the axis",
+  unstacked: () => "not stacked",
+};
+
+function settingChips(query, go) {
+  const buttons = Object.entries(settingLabels).map(([name, labelOf]) => {
+    const label = query[name] !== "" && labelOf(query);
+    const onclick = () => go({ ...query, [name]: "" });
+    return label && el("button", { type: "button", onclick, "aria-label": `Remove the setting ${label}` }, label, " ×");
+  });
+  return buttons.some(Boolean) && el("div", { class: "chips" }, buttons);
 }
 
 function part(kind, label, control) {

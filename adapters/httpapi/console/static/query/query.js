@@ -6,7 +6,7 @@ import { milliseconds, units } from "../base/format.js";
 import { preferredZone, zoneName } from "../base/zone.js";
 import { parseFilter } from "../promql/selector.js";
 import { functionFor, groupedFunctions } from "./functions.js";
-import { hasWindows, languageOf, languages, metricsOf } from "./languages.js";
+import { hasWindows, languageOf, languages } from "./languages.js";
 import { isOpen, range } from "./range.js";
 import { unmeasured } from "./spacing.js";
 import { widthOf } from "./windows.js";
@@ -76,12 +76,6 @@ export function dependsOnZone(chart) {
   if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
   const { from, to } = range(chart);
   return chart.view === "" && (isOpen(chart) || to - from > units.d);
-}
-
-// unitAfterEdit returns the unit of an edited query. That of the query before holds only for the same metrics.
-export function unitAfterEdit(before, after) {
-  const [old, current] = [before, after].map((query) => [...new Set(metricsOf(query))].sort().join());
-  return old === "" || old === current ? after.unit : "";
 }
 
 // queries returns each query of a chart as if it were alone.

@@ -1,0 +1,34 @@
+// @ts-check
+// The settings that were chosen for certain metrics, and end when a query is edited to read others.
+
+import { isTotal } from "./functions.js";
+import { metricsOf } from "./languages.js";
+import { looks } from "./look.js";
+
+/** @type {(names: string[]) => Record<string, string>} */
+const cleared = (names) => Object.fromEntries(names.map((name) => [name, ""]));
+
+export const noQuerySettings = cleared(["unit", "reduce", "mappings", "mirror", "unstacked"]);
+const noChartSettings = cleared(["shares", "merge", "text", "empty", "caption"]);
+
+/**
+ * endedOfQuery returns the parameters of a query that an edit resets.
+ * @param {Query} before
+ * @param {Query} after
+ */
+export function endedOfQuery(before, after) {
+  const [old, current] = [before, after].map((query) => [...new Set(metricsOf(query))].sort().join());
+  return old === "" || old === current ? {} : noQuerySettings;
+}
+
+/**
+ * endedOfChart returns the parameters of a chart that are reset once it has none of its metrics any more. Totals of the
+ * form keep their style, which suits any metric.
+ * @param {Query[]} before
+ * @param {Query[]} after
+ */
+export function endedOfChart(before, after) {
+  const [old, current] = [before, after].map((all) => all.flatMap(metricsOf));
+  if (old.length === 0 || current.some((metric) => old.includes(metric))) return {};
+  return after.every(isTotal) ? noChartSettings : { ...noChartSettings, ...looks.lines };
+}
