@@ -238,6 +238,8 @@ func (u *user) alertOn(chart chartAlert, name string) {
 	u.visit(chart.address)
 	if metric, listed := strings.CutPrefix(chart.address, "#/metrics?find="); listed {
 		u.click(metric)
+	} else if strings.HasPrefix(chart.address, "#/dashboards") {
+		u.click("Open in Explore")
 	}
 	u.await("document.querySelector('.result:not(.loading) .result-head') !== null")
 	u.click("Alert on this")

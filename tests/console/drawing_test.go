@@ -166,8 +166,9 @@ func editingThresholds(u *user, p *node.Process) {
 	u.choose("view", "table")
 	u.click("Save")
 	u.awaitPanels(shownLevels, "50 % ok|80 % warning|95 % critical")
-	u.wantText("new URLSearchParams(document.querySelector('.panel h2 a').hash).get('thresholds')",
-		"ok,0.8:warning,0.9:critical")
+	u.script("document.querySelector('.panel h2 a').click()")
+	u.click("Open in Explore")
+	u.wantText("new URLSearchParams(location.hash).get('thresholds')", "ok,0.8:warning,0.9:critical")
 }
 
 func thresholdsOfQuotient(u *user, p *node.Process) {

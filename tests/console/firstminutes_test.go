@@ -81,6 +81,7 @@ func (u *user) openHostsPanel(title string) {
 	u.visit("#/dashboards?name=Hosts")
 	u.await(panelsLoaded)
 	u.click(title)
+	u.click("Open in Explore")
 }
 
 func youngHosts(u *user, _ *node.Process) {

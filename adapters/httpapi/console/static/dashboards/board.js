@@ -13,6 +13,7 @@ import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { Grid } from "./boardgrid.js";
 import { choicePicker } from "./choicepicker.js";
 import { dependentsOf, pin, resolveVariables } from "./choices.js";
+import { Enlargement, withoutPanel } from "./enlarged.js";
 import { HostPanel, listsHosts } from "./hostpanel.js";
 import { Panel, loadPanels } from "./panel.js";
 import { picker } from "./picker.js";
@@ -32,16 +33,17 @@ export class Board {
     this.note = el("span", { class: "soft" });
     this.controls = el("div", { class: "board-controls" });
     this.grid = new Grid((chart) => this.newPanel(chart), () => this.loadRevealed());
+    this.enlargement = new Enlargement(this.grid, (chart) => this.newPanel(chart, { large: true }), signal);
     this.offers = new Map(); // of imported variables
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
-    const copy = () => createDashboard(dashboard, this.parameters);
+    const copy = () => createDashboard(dashboard, withoutPanel(this.parameters));
     const action = this.editor?.toggle ??
       el("button", { type: "button", class: "quiet", onclick: copy }, "Save a copy");
     this.root = el("div", { class: "board" },
       el("div", { class: "row apart" },
         el("div", { class: "row wrap heading" }, el("h1", {}, dashboard.name), this.note),
         el("div", { class: "row" }, copyButton(() => location.href, "Copy the link"), action)),
-      this.controls, this.editor?.bar, this.grid.root);
+      this.controls, this.editor?.bar, this.enlargement.root, this.grid.root);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();
@@ -65,13 +67,27 @@ export class Board {
     this.show(this.parameters);
   }
 
-  newPanel(chart) {
+  newPanel(chart, options) {
     if (listsHosts(chart)) return new HostPanel(chart, () => this.parameters);
     return new Panel(chart, {
+      ...options,
       onZoom: (from, to) => this.setTime(zoomed(this.time, from, to)),
       onBack: () => this.parameters.has("from") && history.back(),
       onPoint: (time) => this.grid.shown.forEach((_, panel) => panel.mark(time)),
     });
+  }
+
+  // navigate applies the parameters of another URL. Enlarging a panel, and returning, reloads no other.
+  navigate(parameters) {
+    if (String(withoutPanel(parameters)) !== String(withoutPanel(this.parameters))) {
+      this.show(parameters);
+      return;
+    }
+    this.parameters = parameters;
+    this.selectEnlarged();
+    if (!this.isPrepared) return; // load is about to do the rest
+    this.due.add(this.enlargement.panel);
+    this.loadDue(); // without waiting for the panels that it hides
   }
 
   // show applies the parameters of a URL. Without a time range in it, each panel has the one it was saved with.
@@ -82,6 +98,7 @@ export class Board {
     const { signal } = this.turn;
     this.due = new Set();
     this.loading = null;
+    this.isPrepared = false;
     const zoned = this.panels.filter(({ zone }) => zone !== null);
     const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
       zoned.find(({ window }) => window !== "auto") ?? zoned[0];
@@ -106,6 +123,7 @@ export class Board {
     if (zone === null && this.panels.some(({ query }) => dependsOnZone(query))) { // for those who get the link
       parameters.set("zone", zoneName());
       history.replaceState(null, "", `#/dashboards?${parameters}`);
+      this.selectEnlarged();
     }
     this.replaceControls(() => this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal)));
     if (seconds > 0 && canRefresh(this.time)) every(seconds, signal, () => this.load(signal));
@@ -132,10 +150,22 @@ export class Board {
   selectPanels() {
     this.loaded = false;
     this.grid.arrange(this.panels, this.chosen);
-    for (const [panel, chosen] of this.grid.shown) {
-      panel.select(chosen, this.override, this.fitted);
-      panel.showRange(this.differ && this.override === null);
-    }
+    for (const [panel, chosen] of this.grid.shown) this.select(panel, chosen);
+    this.selectEnlarged();
+  }
+
+  select(panel, chosen) {
+    panel.select(chosen, this.override, this.fitted);
+    panel.showRange(this.differ && this.override === null);
+  }
+
+  selectEnlarged() {
+    this.enlargement.show(this.parameters, {
+      panels: this.panels,
+      isResolved: !this.dashboard.imported || this.resolved !== undefined,
+      select: (panel, chosen) => this.select(panel, chosen),
+    });
+    this.editor?.setAvailable(!this.enlargement.isOpen);
   }
 
   replaceControls(replace) {
@@ -151,7 +181,8 @@ export class Board {
     if (this.dashboard.imported) await this.resolve(signal);
     if (this.automatic) await this.fit(signal);
     if (signal.aborted || (this.showsHistory && this.loaded)) return;
-    this.due = new Set(this.grid.shown.keys());
+    this.due = new Set([...this.grid.shown.keys(), this.enlargement.panel]);
+    this.isPrepared = true;
     await this.loadRevealed();
     if (signal.aborted) return;
     this.loaded = true;
@@ -165,10 +196,16 @@ export class Board {
   // until they are visible.
   async loadDue() {
     const { signal } = this.turn;
-    const panels = (this.dashboard.imported ? this.grid.visible() : this.panels).filter((panel) => this.due.has(panel));
+    const panels = this.panelsInView().filter((panel) => this.due.has(panel));
     panels.forEach((panel) => this.due.delete(panel));
     await loadPanels(panels.filter(({ view }) => view === "hosts"), signal); // first, because it moves the charts
     if (!signal.aborted) await loadPanels(panels.filter(({ view }) => view !== "hosts"), signal);
+  }
+
+  panelsInView() {
+    const { isOpen, panel } = this.enlargement;
+    if (isOpen) return panel === undefined ? [] : [panel];
+    return this.dashboard.imported ? this.grid.visible() : this.panels;
   }
 
   // loadRevealed waits for the panels that are loading, so that scrolling past others starts no queries.
@@ -275,6 +312,7 @@ export class Board {
     const next = new URLSearchParams(this.parameters);
     for (const [name, values] of Object.entries(changes)) {
       next.delete(name);
+      next.delete(name.replace(/^var-/, "of-")); // an enlarged repetition follows its variable
       values.filter((value) => value || name.startsWith("var-")).forEach((value) => next.append(name, value));
     }
     const sorted = (parameters) => [...parameters].map(String).sort().join("\n");

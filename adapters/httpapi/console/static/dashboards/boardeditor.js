@@ -36,6 +36,12 @@ export class BoardEditor {
       button("Delete the dashboard", () => this.confirmDeletion()), this.status);
   }
 
+  // setAvailable hides the editor while the grid is hidden.
+  setAvailable(available) {
+    if (!available) this.setEditing(false);
+    this.toggle.hidden = !available;
+  }
+
   setEditing(editing) {
     this.bar.hidden = !editing;
     this.toggle.textContent = editing ? "Done" : "Edit the dashboard";

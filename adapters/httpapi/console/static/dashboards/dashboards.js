@@ -27,7 +27,7 @@ export function dashboards(main, search, signal, onUpdate) {
     const parameters = new URLSearchParams(next);
     const key = JSON.stringify([parameters.get("name"), parameters.has("builtin")]);
     if (shown?.key === key && shown.board !== undefined) {
-      shown.board.show(parameters);
+      shown.board.navigate(parameters);
       return;
     }
     shown?.leave.abort();

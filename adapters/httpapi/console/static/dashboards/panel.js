@@ -1,4 +1,4 @@
-// A panel of a dashboard: lines, a table or a stat. Its title leads to Explore.
+// A panel of a dashboard: lines, a table or a stat. Its title leads to Explore, unless a dashboard enlarges it.
 
 import { moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
@@ -14,7 +14,7 @@ import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
 import { el, keepFocus } from "../widgets/dom.js";
 import { Chart } from "../chart/chart.js";
-import { names } from "../chart/legend.js";
+import { legend, names } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
 import { statTiles } from "../chart/stat.js";
 import { instantTable } from "../chart/table.js";
@@ -23,7 +23,9 @@ const collator = new Intl.Collator(undefined, { numeric: true });
 
 export class Panel {
   // saved is { title, questions }. onPoint(time) reports the time under the pointer, or undefined when it leaves.
-  constructor(saved, { onZoom = () => {}, onBack = () => {}, onPoint = () => {} } = {}) {
+  // A large panel has the legend of Explore.
+  constructor(saved, { onZoom = () => {}, onBack = () => {}, onPoint = () => {}, large = false } = {}) {
+    this.large = large;
     this.saved = saved;
     this.template = read(saved.questions);
     this.view = ["stat", "table", "hosts"].includes(this.template.view) ? this.template.view : "lines";
@@ -46,7 +48,7 @@ export class Panel {
     if (this.view !== "lines") return;
     this.chart = new Chart({ onZoom, onBack });
     this.crosshair = el("div", { class: "crosshair", hidden: true });
-    this.chart.root.classList.add("small");
+    this.chart.root.classList.toggle("small", !large);
     this.chart.root.append(this.crosshair);
     this.chart.root.addEventListener("pointermove", () => onPoint(this.chart.data.times[this.chart.cursor]));
     this.chart.root.addEventListener("pointerleave", () => onPoint(undefined));
@@ -70,7 +72,9 @@ export class Panel {
       this.failure = failure;
     }
     this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
-    this.link.href = address({ ...(fitted?.to ? overAllData(this.query) : this.query), zone: this.zone ?? "local" });
+    const linked = fitted?.to ? overAllData(this.query) : this.query;
+    this.exploreAddress = address({ ...linked, zone: this.zone ?? "local" });
+    this.link.href = this.exploreAddress;
     this.query = { ...this.query, ...fitted };
     this.root.classList.add("outdated");
   }
@@ -121,7 +125,7 @@ export class Panel {
     if (this.chart !== undefined) this.chart.root.hidden = !hasChart;
     const { scrollTop } = this.content;
     keepFocus(this.content, () => this.content.replaceChildren(...[content ?? []].flat()));
-    this.content.classList.toggle("names", hasChart);
+    this.content.classList.toggle("names", hasChart && !this.large);
     this.content.scrollTop = scrollTop;
   }
 
@@ -131,12 +135,12 @@ export class Panel {
       this.fill(hasRows ? rowsTable(rows, { ...query, state: this.tableState }) : null, false);
       return hasRows;
     }
-    const label = `${this.link.textContent}, ${data.lines.length} lines. Arrow keys read the values; the title leads ` +
-      "to a table of them.";
+    const label = `${this.link.textContent}, ${data.lines.length} lines. Arrow keys read the values; Explore has ` +
+      "a table of them.";
     this.chart.root.hidden = false;
     this.chart.show(data, { ...span, ...drawingOf(query), label });
     this.mark(undefined); // its position is that of the previous range
-    this.fill(names(data, this.chart), true);
+    this.fill(this.large ? legend(data, this.chart) : names(data, this.chart), true);
     return true;
   }
 
@@ -161,7 +165,7 @@ export class Panel {
     const failures = new Set(results.flatMap(({ failure }) => failure?.message ?? []));
     const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
     if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
-      warnings.add(`The windows are those of ${zoneName()}. The title leads to those of ${this.zone}.`);
+      warnings.add(`The windows are those of ${zoneName()}. Explore has those of ${this.zone}.`);
     }
     if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");
     const unknown = undefinedIn(this.template, this.chosen);

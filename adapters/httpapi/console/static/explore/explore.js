@@ -72,7 +72,7 @@ class Explorer {
     this.tabs = el("div", { class: "tabs", role: "group", "aria-label": "View" });
     this.problems = el("div", { class: "explanations", role: "alert" });
     this.warnings = el("div", { class: "explanations warnings", role: "status" });
-    this.alertLinks = el("div", { class: "row wrap" });
+    this.alertLinks = el("div", { class: "row wrap alert-links" });
     this.command = el("code");
     const fileName = () => (this.incomplete ? "part of " : "") + inWords(this.query);
     this.csv = csvButton(() => this.view.exported(), fileName);
@@ -105,6 +105,8 @@ class Explorer {
     if (!useZone(query.zone)) query.zone = "local";
     if (!Object.hasOwn(viewLabels, query.view)) query.view = "";
     if (query.mode === "form" && query.metric === "") Object.assign(query, this.first);
+    const title = new URLSearchParams(search).get("title");
+    if (title) this.panel = { title, words: inWords(query) };
     this.hasZone = zone !== null;
     this.query = query;
     this.view = query.view === "" ? this.lines : this.instant;
@@ -135,7 +137,8 @@ class Explorer {
     this.result.hidden = !queries(query).some(hasInput);
     this.result.classList.add("loading"); // dimmed, because it still shows another query
     this.csv.disabled = true;
-    this.title.replaceChildren(el("span", { title: inWords(query) }, inWords(query)));
+    const words = inWords(query); // a panel's title holds until its queries are edited
+    this.title.replaceChildren(el("span", { title: words }, words === this.panel?.words ? this.panel.title : words));
     this.note.replaceChildren("Loading…");
     const tab = ([view, label]) =>
       el("a", { href: address({ ...query, view }), "aria-current": view === query.view ? "true" : null }, label);

@@ -6,7 +6,7 @@ import { groupedFunctions, isTimeWeighted, newFunction } from "../query/function
 import { languages } from "../query/languages.js";
 import { lookAfterEdit } from "../query/look.js";
 import {
-  address, another, functionFor, functions, hasInput, parseFilter, queries, queriesMax, together,
+  address, another, functionFor, functions, hasInput, inWords, parseFilter, queries, queriesMax, together,
 } from "../query/query.js";
 import { reducerOf } from "../query/reduce.js";
 import { endedOfChart, endedOfQuery } from "../query/settings.js";
@@ -39,13 +39,27 @@ export function form(chart, { suggestions, go, disclosure }) {
     };
     return row(chart, i, { suggestions, go: edit, remove });
   });
+  const addQuery = () => {
+    disclosure.unfolded = true;
+    go(together([...all, another(chart)]));
+  };
   const add = all.length < queriesMax && all.every(hasInput) && el("button", {
-    type: "button", class: "quiet more", onclick: () => go(together([...all, another(chart)])),
+    type: "button", class: "quiet more", onclick: addQuery,
   }, "Add a query");
   const buttons = el("div", { class: "buttons" }, add, optionsButton(chart, disclosure));
   if (all.length === 1) rows[0].append(buttons);
   return el("form", { class: "query-form", onsubmit: (e) => e.preventDefault() },
-    times(chart, go), rows, all.length > 1 && buttons, optionFields(chart, go));
+    times(chart, go), all.length === 1 ? rows : [folded(chart, rows, disclosure), buttons], optionFields(chart, go));
+}
+
+// folded keeps several queries from pushing their chart off the screen, until somebody wants to edit them.
+function folded(chart, rows, disclosure) {
+  disclosure.unfolded ||= !queries(chart).every(hasInput);
+  const onclick = () => {
+    disclosure.unfolded = !disclosure.unfolded;
+  };
+  return el("details", { class: "queries", open: disclosure.unfolded },
+    el("summary", { onclick }, el("strong", {}, `${rows.length} queries`), el("span", {}, inWords(chart))), rows);
 }
 
 // updateForm shows the automatic window, and translations that use it, without touching what is being typed. all has
