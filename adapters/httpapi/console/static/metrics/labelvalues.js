@@ -2,6 +2,7 @@
 
 import { request, url } from "../base/api.js";
 import { count, counted } from "../base/format.js";
+import { bestFirst } from "../base/search.js";
 import { el } from "../widgets/dom.js";
 import { pager } from "../widgets/pager.js";
 
@@ -29,7 +30,7 @@ export function labelValues(view, { tag: label, values, exact }, remove, signal)
       const found = rows.filter(({ value }) => value.toLowerCase().includes(search.value.toLowerCase()));
       note.textContent = [found.length === 0 && "No value matches.", truncated && limited]
         .filter(Boolean).join(" ");
-      pages.show(found);
+      pages.show(bestFirst(found, search.value, ({ value }) => value));
     };
     search.addEventListener("input", filter);
     filter();

@@ -2,6 +2,7 @@
 
 import { request, url } from "../base/api.js";
 import { count, counted } from "../base/format.js";
+import { bestFirst } from "../base/search.js";
 import { fetchMetadata } from "../query/metadata.js";
 import { el } from "../widgets/dom.js";
 import { pager } from "../widgets/pager.js";
@@ -95,7 +96,7 @@ function catalog(all, { parameters, label, summarize }, signal) {
     byName.ariaSort = sort === "" ? "ascending" : null;
     bySeries.ariaSort = sort === "series" ? "descending" : null;
     summarize(found);
-    pages.show(found, page);
+    pages.show(sort === "" ? bestFirst(found, search.value, ({ name }) => name) : found, page);
   }
   filter((Number.parseInt(parameters.get("page"), 10) || 1) - 1);
   const head = (text, kind) => el("th", { scope: "col", class: kind }, text);

@@ -1,5 +1,6 @@
 // Completion of what is typed into a field: a list below it that arrows, Enter and the mouse choose from.
 
+import { bestFirst } from "../base/search.js";
 import { el } from "./dom.js";
 
 const shown = 60;
@@ -103,6 +104,5 @@ function matching(choices, word, { alternatives }) {
   const others = choices.filter((c) => c.text !== word);
   const all = alternatives && others.length < choices.length;
   const found = all ? others : others.filter((c) => c.text.toLowerCase().includes(wanted));
-  const rank = ({ text }) => (text.toLowerCase().startsWith(wanted) ? 0 : 1);
-  return found.toSorted((a, b) => rank(a) - rank(b)).slice(0, shown);
+  return bestFirst(found, word, ({ text }) => text).slice(0, shown);
 }
