@@ -123,7 +123,7 @@ interface Values extends Array<string> {
   /** For each repetition of a panel or row. */
   each?: Values[];
   /** Why the values are unknown. */
-  failure?: string;
+  failure?: Error;
 }
 
 /** By the name of the variable. */

@@ -6,6 +6,7 @@ import { preferredZone, useZone } from "./base/zone.js";
 import { hasDates, isRecent, wholeRange, withQuantiles, youngRange } from "./query/fit.js";
 import { functionFor, newFunction } from "./query/functions.js";
 import { el } from "./widgets/dom.js";
+import { reasonOf } from "./widgets/failure.js";
 import { isForbidden, poll } from "./widgets/status.js";
 import { loadPanels, Panel } from "./dashboards/panel.js";
 
@@ -85,7 +86,7 @@ export function glance(signal) {
   }, (/** @type {{failure: Error | undefined}} */ part) => {
     if (part.failure === undefined) return;
     show([]);
-    if (!isForbidden(part)) root.append(el("p", { class: "problem" }, `No charts. ${part.failure.message}`));
+    if (!isForbidden(part)) root.append(el("p", { class: "problem" }, "No charts. ", reasonOf(part.failure)));
   });
   return root;
 }

@@ -3,9 +3,13 @@
 
 import { request } from "./base/api.js";
 import { el, update } from "./widgets/dom.js";
+import { isDown } from "./widgets/status.js";
 import { problemList } from "./cluster/cluster.js";
 
-/** @typedef {{ node_id: string, role: string, problems?: { code: string }[] }} Health */
+/**
+ * @typedef {{ node_id: string, role: string, status: string, message: string, problems?: { code: string }[] }} Health
+ * @typedef {{ code: string, message: string }} Failure
+ */
 
 const membersMaxAge = 300_000; // milliseconds
 
@@ -26,15 +30,22 @@ async function rememberOthers({ node_id: id, role }) {
 
 /**
  * @param {HTMLElement} root
- * @param {{ value?: Health, failure?: { code: string } }} health
+ * @param {{ value?: Health, failure?: Failure }} health
  */
 export function showOutage(root, { value, failure }) {
   if (value !== undefined) rememberOthers(value);
-  if (others.length === 0 || !["unreachable", "timeout"].includes(failure?.code ?? "")) {
-    update(root, problemList(value?.problems?.filter(({ code }) => code === "nodes_silent")));
-    return;
-  }
-  update(root, el("p", { class: "alarm row wrap" },
-    el("strong", {}, `${self}, which serves this page, does not respond. Try another node:`),
-    others.map(({ id, address }) => el("a", { href: `//${address}/ui/${location.hash}` }, id))));
+  root.classList.toggle("down", isDown());
+  if (failure !== undefined) update(root, isDown() && failureNotice(failure));
+  else if (value?.status === "starting") update(root, notice(`This node is starting: ${value.message}`));
+  else update(root, problemList(value?.problems?.filter(({ code }) => code === "nodes_silent")));
+}
+
+/** @type {(text: string, links?: Element[]) => Element} */
+const notice = (text, links) => el("p", { class: "alarm row wrap" }, el("strong", {}, text), links);
+
+/** @param {Failure} failure */
+function failureNotice({ code, message }) {
+  if (others.length === 0 || !["unreachable", "timeout"].includes(code)) return notice(message);
+  return notice(`${self}, which serves this page, does not respond. Try another node:`,
+    others.map(({ id, address }) => el("a", { href: `//${address}/ui/${location.hash}` }, id)));
 }

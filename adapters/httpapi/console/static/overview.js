@@ -3,6 +3,7 @@
 import { request, url } from "./base/api.js";
 import { number } from "./base/format.js";
 import { el, every, facts, update } from "./widgets/dom.js";
+import { reasonOf } from "./widgets/failure.js";
 import { newRuleAddress } from "./widgets/rulelinks.js";
 import { isForbidden, isTrial, poll, stateOf, status, watch } from "./widgets/status.js";
 import { clusterFacts, problemList } from "./cluster/cluster.js";
@@ -72,7 +73,7 @@ function section(title, address, ...children) {
 // fill shows a part's value with view, or why there is none.
 function fill(root, part, view) {
   if (isForbidden(part)) update(root, note("This needs a token that may read all series."));
-  else if (part.failure) update(root, el("p", { class: "problem" }, `Unknown. ${part.failure.message}`));
+  else if (part.failure) update(root, el("p", { class: "problem" }, "Unknown. ", reasonOf(part.failure)));
   else if (part.value === undefined) update(root, note("Loading…"));
   else update(root, ...[view(part.value)].flat());
 }

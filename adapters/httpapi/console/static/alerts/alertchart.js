@@ -6,6 +6,7 @@ import { analyze } from "../promql/analysis.js";
 import { align, seriesOf } from "../query/lines.js";
 import { isTruncation } from "../query/omitted.js";
 import { el, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { patch } from "../widgets/inplace.js";
 import { Chart } from "../chart/chart.js";
 import { names } from "../chart/legend.js";
@@ -68,7 +69,7 @@ export class AlertChart {
       this.#drawn = "";
     } catch (failure) {
       this.#loaded = null;
-      patch(this.note, el("span", { class: "problem" }, `The chart cannot be updated: ${failure.message}`));
+      patch(this.note, el("span", { class: "problem" }, "The chart cannot be updated. ", reasonOf(failure)));
     }
     this.#dueAt = now() + reloadAfter;
   }

@@ -3,6 +3,7 @@
 import { health, now, request } from "../base/api.js";
 import { moment } from "../base/format.js";
 import { el, every } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { countWatchedHosts } from "./alerthosts.js";
 import { loadAlerts } from "./alertlist.js";
 import { compile } from "./matchers.js";
@@ -70,7 +71,7 @@ export class AlertFeed {
       .map(({ message }) => message).filter(Boolean);
     if (loaded.reason) {
       const age = this.alerts === null ? "" : ` This page shows the alerts of ${moment(this.#loadedAt)}.`;
-      this.#alertProblems = [`The alerts cannot be loaded: ${loaded.reason.message}${age}`];
+      this.#alertProblems = [["The alerts cannot be loaded. ", loaded.reason, age]];
     } else {
       this.#use(loaded.value);
     }
@@ -110,7 +111,9 @@ export class AlertFeed {
   }
 
   problemList() {
-    const items = [...this.#trial, ...this.problems].map((text) => el("p", { class: "problem" }, text));
+    const show = (part) => (part instanceof Error ? reasonOf(part) : part);
+    const items = [...this.#trial, ...this.problems]
+      .map((parts) => el("p", { class: "problem" }, [parts].flat().map(show)));
     const more = items.splice(problemsAtFirst);
     return [...items, more.length > 0 && el("details", {}, el("summary", {}, `${more.length} more`), more)];
   }

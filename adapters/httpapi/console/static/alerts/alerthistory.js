@@ -8,6 +8,7 @@ import { isTruncation } from "../query/omitted.js";
 import { iso, range, read } from "../query/query.js";
 import { windows } from "../query/windows.js";
 import { el, every, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { canRefresh, timeRange } from "../widgets/times.js";
 import { firingChart, stateAddress } from "./firingchart.js";
 import { fetchFirings, fetchRules, ruleOf, seriesMax } from "./firings.js";
@@ -40,7 +41,7 @@ export function alertHistory(root, parameters, signal) {
       if (chart === undefined) update(list, await historyOf(range(time), signal));
       else await chart(range(time));
     } catch (failure) {
-      update(list, el("p", { class: "problem" }, /** @type {Error} */ (failure).message));
+      update(list, el("p", { class: "problem" }, reasonOf(/** @type {Error} */ (failure))));
     }
   };
   const seconds = milliseconds(time.refresh) / 1000;

@@ -3,6 +3,7 @@
 import { now, request } from "../base/api.js";
 import { counted, duration, moment, tags } from "../base/format.js";
 import { el, every, keepFocus, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { newRuleAddress, ruleAddress, rulesAddress } from "../widgets/rulelinks.js";
 import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
 import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice } from "./alerthosts.js";
@@ -58,7 +59,7 @@ export function ruleList(root, search, signal) {
       update(problem, warnings.join("\n"));
       show();
     } catch (failure) {
-      if (!signal.aborted) update(problem, `${failure.message}${groups === null ? "" : " This list is out of date."}`);
+      if (!signal.aborted) update(problem, reasonOf(failure), groups !== null && " This list is out of date.");
     }
   });
 }

@@ -3,6 +3,7 @@
 import { now, url } from "../base/api.js";
 import { duration, moment, tags } from "../base/format.js";
 import { announce, el } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { patch } from "../widgets/inplace.js";
 import { AlertFeed, matching } from "./alertfeed.js";
 import { countOf, severityBadge } from "./alertlist.js";
@@ -82,7 +83,7 @@ export function silences(root, parameters, signal) {
 function failureNotice({ silencesFailure, silences }) {
   if (silencesFailure === null) return null;
   const what = silences === null ? "The silences cannot be loaded" : "The silences below may be out of date";
-  return el("p", { class: "problem", "data-key": "silences" }, `${what}: ${silencesFailure.message}`);
+  return el("p", { class: "problem", "data-key": "silences" }, `${what}. `, reasonOf(silencesFailure));
 }
 
 function hasWords(text) {

@@ -3,6 +3,7 @@
 import { now, request } from "../base/api.js";
 import { bytes, duration } from "../base/format.js";
 import { el, facts, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { poll, status, watch } from "../widgets/status.js";
 import { actions } from "./actions.js";
 import { isReachable, replicaKey, replicaTable } from "./replicas.js";
@@ -38,7 +39,7 @@ export function cluster(main, query, signal) {
   });
 }
 
-const failed = (what, failure) => el("p", { class: "problem" }, `${what} is unknown: ${failure.message}`);
+const failed = (what, failure) => el("p", { class: "problem" }, `${what} is unknown. `, reasonOf(failure));
 
 // problemList shows the problems of a health report.
 export function problemList(problems = []) {

@@ -3,6 +3,7 @@
 import { request } from "../base/api.js";
 import { duration, number } from "../base/format.js";
 import { el, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { poll } from "../widgets/status.js";
 
 export function queries(main, query, signal) {
@@ -13,7 +14,7 @@ export function queries(main, query, signal) {
   poll(2, signal, () => request("/queries", { signal, deadline: 10 }), ({ value, failure }) => {
     if (failure) {
       note.textContent = "";
-      update(tables, el("p", { class: "problem", role: "alert" }, failure.message));
+      update(tables, el("p", { class: "problem", role: "alert" }, reasonOf(failure)));
       return;
     }
     const unreachable = Object.keys(value.missing ?? {}).join(", ");

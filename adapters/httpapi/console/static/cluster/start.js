@@ -2,6 +2,7 @@
 
 import { nodeURL, quote, request } from "../base/api.js";
 import { el, snippet, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { poll, status, watch } from "../widgets/status.js";
 import { problemList } from "./cluster.js";
 
@@ -22,7 +23,7 @@ export function firstSample(main, signal, arrived) {
   // An invalid prometheus.yml may be why nothing arrives.
   watch(waiting, () => update(problems, problemList(status.health.value?.problems)));
   poll(1, waiting, () => hasMetrics(waiting), ({ value, failure }) => {
-    update(progress, failure ? el("span", { class: "problem" }, failure.message) : state());
+    update(progress, failure ? el("span", { class: "problem" }, reasonOf(failure)) : state());
     if (!value) return;
     done.abort();
     page.remove();

@@ -4,6 +4,7 @@
 import { request, url } from "../base/api.js";
 import { count, tags } from "../base/format.js";
 import { el, every } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { patch } from "../widgets/inplace.js";
 import { destinationTable } from "./destinations.js";
 import { targetTable } from "./targetrows.js";
@@ -63,7 +64,7 @@ class TargetsPage {
     } catch (failure) {
       if (signal.aborted) return;
       if (this.targets === null) say(this.note, "");
-      say(this.problem, this.targets === null ? failure.message : `This list is out of date. ${failure.message}`);
+      say(this.problem, [this.targets !== null && "This list is out of date. ", reasonOf(failure)]);
     }
   }
 
@@ -74,7 +75,7 @@ class TargetsPage {
       say(this.hostsProblem, "");
       this.show();
     } catch (failure) {
-      if (this.targets?.length > 0) say(this.hostsProblem, `Links to hosts may be missing. ${failure.message}`);
+      if (this.targets?.length > 0) say(this.hostsProblem, ["Links to hosts may be missing. ", reasonOf(failure)]);
     }
   }
 

@@ -2,6 +2,7 @@
 // The controls of an imported variable, which has a list of choices.
 
 import { el, options } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { all } from "./choices.js";
 
 const none = "$__none";
@@ -12,7 +13,7 @@ const none = "$__none";
  * @param {import("./choices.js").Offer} offer
  * @param {(values: string[]) => void} onChoose
  */
-export function choicePicker(variable, { choices, picked, warning }, onChoose) {
+export function choicePicker(variable, { choices, picked, warning, failure }, onChoose) {
   const { name, title = name, kind, multiple } = variable;
   const offered = [...(variable.has_all ? [[all, "All"]] : []), ...choices.map(({ value, text }) => [value, text])];
   const absent = picked.filter((value) => !offered.some(([other]) => other === value));
@@ -34,7 +35,8 @@ export function choicePicker(variable, { choices, picked, warning }, onChoose) {
   }
   const isQuery = kind !== "list" && kind !== "text";
   const missing = isQuery && absent.some(Boolean) && `No series has ${absent.join(" or ")} in this time range.`;
+  const problem = failure ? reasonOf(failure) : warning ?? missing;
   return el("div", { class: "variable", role: "group", "aria-label": `Variable ${title}` },
     el("span", { class: "soft", "aria-hidden": "true" }, title), controls,
-    (warning ?? missing) && el("span", { class: "problem", role: "status" }, warning ?? missing));
+    problem && el("span", { class: "problem", role: "status" }, problem));
 }

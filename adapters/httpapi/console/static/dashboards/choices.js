@@ -10,7 +10,8 @@ import { fillVariables, windows } from "../query/windows.js";
 
 /**
  * @typedef {{ value: string, text: string }} Choice
- * @typedef {{ choices: Choice[], picked: string[], warning?: string }} Offer picked are values as a URL has them
+ * @typedef {{ choices: Choice[], picked: string[], warning?: string, failure?: Error }} Offer
+ *   picked are values as a URL has them
  * @typedef {{ chart: Query, range: TimeRange, signal: AbortSignal, previous: Map<string, Offer> }} Context
  *   chart has the dashboard's time range
  */
@@ -40,9 +41,10 @@ export async function resolveVariables(variables, parameters, context) {
       offers.set(variable.name, { choices, picked, warning });
       chosen.set(variable.name, valuesOf(variable, { choices, picked }, chosen, context.range));
     } catch (cause) {
-      const { message } = /** @type {Error} */ (cause);
-      const failure = message.startsWith("$") ? message : `$${variable.name}: ${message}`;
-      offers.set(variable.name, { choices: [], picked: wanted, warning: failure });
+      const error = /** @type {Error} */ (cause);
+      const failure = error.message.startsWith("$") ? error :
+        new Error(`$${variable.name}: ${error.message}`, { cause });
+      offers.set(variable.name, { choices: [], picked: wanted, warning: failure.message, failure });
       chosen.set(variable.name, Object.assign([], { failure, text: "?" }));
     }
   }

@@ -3,6 +3,8 @@
 import { request, url } from "../base/api.js";
 import { counted } from "../base/format.js";
 import { announce, el } from "../widgets/dom.js";
+import { reasonOf, showsOutage } from "../widgets/failure.js";
+import { onRecovery } from "../widgets/status.js";
 import { Board } from "./board.js";
 import { createDashboard } from "./boardeditor.js";
 import { importDashboard } from "./boardimport.js";
@@ -31,7 +33,7 @@ export function dashboards(main, search, signal, onUpdate) {
       return;
     }
     shown?.leave.abort();
-    const here = { key, leave: new AbortController() };
+    const here = { key, search: next, leave: new AbortController() };
     shown = here;
     main.replaceChildren(el("p", { class: "note", role: "status" }, "Loading…"));
     open(main, parameters, here.leave.signal).then((board) => {
@@ -39,6 +41,11 @@ export function dashboards(main, search, signal, onUpdate) {
     });
   };
   signal.addEventListener("abort", () => shown.leave.abort());
+  onRecovery(signal, () => {
+    if (!showsOutage(main)) return;
+    if (shown.board === undefined) show(shown.search);
+    else shown.board.show(shown.board.parameters);
+  });
   show(search);
   onUpdate(show);
 }
@@ -56,7 +63,7 @@ async function open(main, parameters, signal) {
     return board;
   } catch (failure) {
     if (signal.aborted) return undefined;
-    main.replaceChildren(el("h1", {}, parameters.get("name")), problem(failure.message),
+    main.replaceChildren(el("h1", {}, parameters.get("name")), problem(reasonOf(failure)),
       el("a", { href: "#/dashboards" }, "All dashboards"));
     return undefined;
   }
@@ -81,7 +88,7 @@ async function list(main, signal) {
   const [saved, available] = await Promise.allSettled([savedDashboards(signal), availableBuiltIn(signal)]);
   signal.throwIfAborted();
   const section = (title, { value, reason }, none) => el("section", {}, el("h2", {}, title),
-    reason !== undefined ? problem(reason.message) : value.length === 0 ? el("p", { class: "note" }, none) :
+    reason !== undefined ? problem(reasonOf(reason)) : value.length === 0 ? el("p", { class: "note" }, none) :
       el("ul", { class: "boards" }, value.map(card)));
   const needs = builtIn.map(({ name, needs }) => `${name} with ${needs}`).join(", ");
   const reload = () => open(main, new URLSearchParams(), signal);

@@ -8,6 +8,7 @@ import { fetchHostNames } from "../query/hostnames.js";
 import { levelOf, parseThresholds } from "../query/thresholds.js";
 import { fillPromQL } from "../query/variables.js";
 import { el, update } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { withLevel } from "../widgets/level.js";
 import { hostUsage, nearlyFull } from "./builtin.js";
 
@@ -107,8 +108,8 @@ export class HostTable {
       this.#parameters = parameters;
       this.#show();
     } catch (failure) {
-      const { message } = /** @type {Error} */ (failure);
-      if (!scope.signal.aborted) update(this.root, el("p", { class: "problem" }, `The hosts are unknown. ${message}`));
+      const reason = reasonOf(/** @type {Error} */ (failure));
+      if (!scope.signal.aborted) update(this.root, el("p", { class: "problem" }, "The hosts are unknown. ", reason));
     }
   }
 

@@ -13,6 +13,7 @@ import { runInstant, runQueries } from "../query/run.js";
 import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
 import { el, keepFocus } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { Chart } from "../chart/chart.js";
 import { legend, names } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
@@ -162,7 +163,7 @@ export class Panel {
 
   // explain shows failures and warnings, or that there is no data.
   explain({ results }, hasData) {
-    const failures = new Set(results.flatMap(({ failure }) => failure?.message ?? []));
+    const failures = new Map(results.flatMap(({ failure }) => (failure ? [[failure.message, failure]] : [])));
     const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
     if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
       warnings.add(`The windows are those of ${zoneName()}. Explore has those of ${this.zone}.`);
@@ -172,7 +173,7 @@ export class Panel {
     if (!hasData && unknown.length > 0) warnings.add(`This dashboard has no variable ${unknown.join(" or ")}.`);
     this.root.classList.toggle("empty", !hasData);
     this.notes.replaceChildren(
-      ...[...failures].map((text) => el("p", { class: "problem" }, text)),
+      ...[...failures.values()].map((failure) => el("p", { class: "problem" }, reasonOf(failure))),
       ...(hasData || failures.size > 0 ? [] : [el("p", { class: "note" }, this.template.empty || "No data")]),
       ...[...warnings].map((text) => el("p", { class: "soft" }, text)));
   }

@@ -4,6 +4,7 @@ import { counted } from "../base/format.js";
 import { range } from "../query/query.js";
 import { complete } from "../widgets/complete.js";
 import { el } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { canRefresh } from "../widgets/times.js";
 import { labelValues } from "./choices.js";
 
@@ -21,7 +22,7 @@ export function picker(variable, { values: chosen, earlier, time, signal, onChoo
       note.textContent = warnings[0] ?? summary(values, chosen);
     } catch (failure) {
       note.className = "problem";
-      note.textContent = signal.aborted ? "" : failure.message;
+      note.replaceChildren(signal.aborted ? "" : reasonOf(failure));
     }
     return known.map((text) => ({ text }));
   };

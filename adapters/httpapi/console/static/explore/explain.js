@@ -7,7 +7,9 @@ import { address, hasInput, queries, range } from "../query/query.js";
 import { expand } from "../query/sources/promql.js";
 import { el } from "../widgets/dom.js";
 import { markError } from "../widgets/editor.js";
+import { reasonOf } from "../widgets/failure.js";
 import { missing } from "../widgets/missing.js";
+import { isOutage } from "../widgets/status.js";
 
 // explain returns a paragraph for each query of a chart that needs one. It marks parse errors in the form's editors.
 export async function explain(chart, { all, results }, { form, suggestions, signal }) {
@@ -19,6 +21,7 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     const found = chart.view !== "" ? series :
       series.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null));
     const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1);
+    if (failure !== undefined && isOutage(failure)) return problem("Not loaded. ", reasonOf(failure));
     if (query.mode === "sql") return failure !== undefined && problem(failure.message); // a table may be no metric
     if (failure === undefined ? isSuspect : failure.status === 404) {
       const reason = await missing(query, suggestions).catch(() => ""); // a guess at the cause may fail

@@ -11,8 +11,10 @@ import { reductionsOf } from "../query/reduction.js";
 import { withSpacing } from "../query/spacing.js";
 import { sourceOf } from "../query/sources/source.js";
 import { copyButton, el, every, keepFocus } from "../widgets/dom.js";
+import { reasonOf, showsOutage } from "../widgets/failure.js";
 import { patch } from "../widgets/inplace.js";
 import { chartRuleAddress } from "../widgets/rulelinks.js";
+import { onRecovery } from "../widgets/status.js";
 import { Suggestions } from "../widgets/suggest.js";
 import { canRefresh, zoomed } from "../widgets/times.js";
 import { csvButton } from "../chart/csv.js";
@@ -33,7 +35,7 @@ export async function explore(main, search, signal, onUpdate) {
   try {
     names = await suggestions.names();
   } catch (failure) {
-    if (!signal.aborted) main.append(el("p", { class: "problem", role: "alert" }, failure.message));
+    if (!signal.aborted) main.append(el("p", { class: "problem", role: "alert" }, reasonOf(failure)));
     return;
   }
   if (signal.aborted) return;
@@ -87,6 +89,7 @@ class Explorer {
       el("details", {}, el("summary", {}, "The same from a shell"),
         el("div", { class: "row" }, el("pre", {}, this.command), copyButton(() => this.command.textContent))));
     main.append(this.form, this.result);
+    onRecovery(signal, () => showsOutage(this.result) && this.load());
   }
 
   // go navigates to another chart, or reruns the current one. The browser's back button returns here. Fields that are
@@ -198,7 +201,7 @@ class Explorer {
     if (signal.aborted || location.hash !== hash) return; // the event of a new address comes later
     if (failure) {
       this.note.replaceChildren();
-      patch(this.problems, el("p", { class: "problem" }, failure.message));
+      patch(this.problems, el("p", { class: "problem" }, reasonOf(failure)));
     } else if (fitted) {
       location.replace(address(fitted));
     } else {

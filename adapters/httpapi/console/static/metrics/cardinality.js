@@ -5,6 +5,7 @@ import { count } from "../base/format.js";
 import { fetchMetadata } from "../query/metadata.js";
 import { address, functionFor, newFunction, read } from "../query/query.js";
 import { el, facts, keepFocus } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { confirmDeletion } from "./deletion.js";
 import { labelValues } from "./labelvalues.js";
 
@@ -58,7 +59,7 @@ export function cardinality(main, parameters, signal) {
       draw();
     } catch (failure) {
       if (current.aborted) return;
-      body.replaceChildren(el("p", { class: "problem", role: "alert" }, failure.message));
+      body.replaceChildren(el("p", { class: "problem", role: "alert" }, reasonOf(failure)));
     }
   }
   main.append(
@@ -70,7 +71,7 @@ export function cardinality(main, parameters, signal) {
     outcome, body);
   fetchMetadata(signal, metric).then(
     (describe) => about.append(Object.values(describe(metric)).filter((text) => text !== "").join(" · ")),
-    (failure) => about.append(`The type and help text are missing: ${failure.message}`));
+    (failure) => about.append("The type and help text are missing. ", reasonOf(failure)));
   load();
   return (other) => {
     const next = viewOf(other);

@@ -5,6 +5,7 @@ import { count, counted } from "../base/format.js";
 import { bestFirst } from "../base/search.js";
 import { fetchMetadata } from "../query/metadata.js";
 import { el } from "../widgets/dom.js";
+import { reasonOf } from "../widgets/failure.js";
 import { pager } from "../widgets/pager.js";
 import { bars, cardinalityAddress } from "./cardinality.js";
 import { fillRows, metricRow, sparklineHours } from "./metricrow.js";
@@ -36,7 +37,7 @@ export async function metricList(main, parameters, signal) {
       optional("Types and help texts", fetchMetadata(signal))]);
   } catch (failure) {
     note.textContent = "";
-    problems.replaceWith(el("p", { class: "problem", role: "alert" }, failure.message));
+    problems.replaceWith(el("p", { class: "problem", role: "alert" }, reasonOf(failure)));
     return;
   }
   if (signal.aborted) return;
@@ -116,12 +117,12 @@ function rankings(top, label, signal) {
   request(url("/series/top", [["by", "value"], ["key", label], ["limit", topShown]]), { signal }).then(
     ({ values, exact }) => (values.length === 0 ? largest.replaceChildren("No active series has this label.")
       : largest.replaceWith(bars(values.map(({ value, series }) => ({ name: value, value: series, exact }))))),
-    (failure) => largest.replaceChildren(failure.message));
+    (failure) => largest.replaceChildren(reasonOf(failure)));
   const labels = el("div", { class: "note" }, "…");
   request(`/api/v1/status/tsdb?limit=${2 * topShown}`, { signal }).then(
     ({ data }) => labels.replaceWith(topBars(data.labelValueCountByLabelName.map(({ name, value }) =>
       ({ name, value, exact: value < valuesMax, href: url("#/metrics", [["label", name], ["sort", "series"]]) })))),
-    (failure) => labels.replaceChildren(failure.message));
+    (failure) => labels.replaceChildren(reasonOf(failure)));
   const metrics = top.metrics.slice(0, 2 * topShown).map(({ metric_name: name, series }) =>
     ({ name, value: series, exact: top.exact, href: cardinalityAddress({ metric: name }) }));
   return el("aside", {},

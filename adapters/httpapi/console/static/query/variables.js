@@ -43,7 +43,7 @@ export const namesIn = (text) => [...text.matchAll(reference)].map(([, braced, ,
 // checkKnown throws if a text needs a variable whose values could not be read.
 function checkKnown(text, chosen) {
   const failure = namesIn(text).map((name) => chosen.get(name)?.failure).find(Boolean);
-  if (failure !== undefined) throw new Error(failure);
+  if (failure !== undefined) throw failure;
 }
 
 const textOf = (values) => values.text ?? (values.length === 0 ? "All" : values.join(", "));

@@ -47,6 +47,38 @@ export function poll(seconds, signal, load, show) {
   });
 }
 
+const outageCodes = ["unreachable", "timeout", "starting", "stopping", "no_leader", "no_replica", "node_unreachable"];
+
+// isOutage reports whether a failure is not about its request. A proxy without a node responds with its own page.
+export const isOutage = (failure) =>
+  outageCodes.includes(failure.code) || (failure.code === "no_json" && failure.status >= 500);
+
+// isDown reports whether the node does not serve requests, or has lost the nodes that they need.
+export function isDown() {
+  const { value, failure } = status.health;
+  if (failure !== undefined) return isOutage(failure);
+  const codes = value?.problems?.map(({ code }) => code) ?? [];
+  return value?.status === "starting" || (codes.includes("shards_unavailable") && codes.includes("nodes_silent"));
+}
+
+let suspectedAt = -Infinity;
+
+// suspectOutage polls early. It lets that poll reach its deadline before it starts another.
+export function suspectOutage() {
+  if (isDown() || performance.now() - suspectedAt < (deadline + interval) * 1000) return;
+  suspectedAt = performance.now();
+  refresh();
+}
+
+// onRecovery calls listener at the end of each outage, until signal ends.
+export function onRecovery(signal, listener) {
+  let wasDown = false;
+  watch(signal, () => {
+    if (wasDown && !isDown()) listener();
+    wasDown = isDown();
+  });
+}
+
 export const isForbidden = ({ failure }) => failure?.code === "missing_scope";
 
 const total = (rows, field) => rows.reduce((sum, row) => sum + row[field], 0);
