@@ -18,6 +18,9 @@ func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[stri
 	}
 	file, ok := s.console[name]
 	if !ok {
+		file, ok = console.Former(name)
+	}
+	if !ok {
 		return fault.New(fault.NotFound, "route_not_found", "the console has no such file; it begins at /ui/")
 	}
 	h := x.Header()

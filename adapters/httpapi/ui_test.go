@@ -59,6 +59,9 @@ func TestConsole(t *testing.T) {
 	if err != nil || len(seen) != len(files) {
 		t.Errorf("%d files are referenced, %d exist: %v", len(seen), len(files), err)
 	}
+	if _, _, body := get("/ui/chart.css"); !strings.Contains(body, "Reload the page") {
+		t.Errorf("the page of an earlier release gets the style %q, want one that says to reload", body)
+	}
 	if code, _, _ := get("/ui/nothing.js"); code != http.StatusNotFound {
 		t.Errorf("GET /ui/nothing.js: %d, want 404", code)
 	}

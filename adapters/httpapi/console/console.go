@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
@@ -60,6 +61,23 @@ func Files() (map[string]File, error) {
 		return nil
 	})
 	return files, err
+}
+
+// formerStyleSheets are those that the pages of earlier releases load, beside modules that no longer exist. Behind a
+// load balancer such a page can reach this node. None of its scripts runs then, so only a style can tell its reader.
+var formerStyleSheets = []string{
+	"alerts.css", "chart.css", "cluster.css", "dashboards.css", "explore.css", "metrics.css", "parts.css",
+	"rules.css", "targets.css",
+}
+
+const reloadNotice = `main::before { content: "The console is being upgraded. Reload the page."; }`
+
+// Former returns what stands in for a file that only earlier releases have.
+func Former(name string) (File, bool) {
+	if !slices.Contains(formerStyleSheets, name) {
+		return File{}, false
+	}
+	return newFile([]byte(reloadNotice), contentTypes[".css"]), true
 }
 
 func newFile(body []byte, contentType string) File {
