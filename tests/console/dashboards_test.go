@@ -164,6 +164,7 @@ func variablesAndRange(u *user, p *node.Process) {
 	u.await("history.back() === undefined")
 	u.awaitPanels(panelStats, "10")
 	u.click("Sum of All")
+	u.click("Open in Explore")
 	u.await(`new URLSearchParams(location.hash).get('promql')?.includes('host=~".+"') && ` +
 		"location.hash.includes('span=7d')")
 }

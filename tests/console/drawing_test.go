@@ -78,6 +78,7 @@ func ordersAreEvents(u *user, p *node.Process) {
 	u.visit("#/dashboards?name=old")
 	u.see("last sample per 1d", "To include every event", "sum per 1d")
 	u.click("Sum")
+	u.click("Open in Explore")
 	u.awaitChart(fieldValues("look"), "lines")
 
 	// The last week has only six hours, and must not borrow from the week before.

@@ -205,6 +205,7 @@ func zonesInLinks(u *user, p *node.Process) {
 		u.visit("#/dashboards?" + search)
 		u.see("Europe/Berlin")
 		u.click("Sales")
+		u.click("Open in Explore")
 		u.see("each 1d in Europe/Berlin")
 	}
 }

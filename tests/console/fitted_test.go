@@ -72,6 +72,7 @@ func laterImport(u *user, p *node.Process) {
 		u.awaitPanels(panelStats, "3890")
 		u.see("all data until Aug 31, 2025")
 		u.click("Monthly")
+		u.click("Open in Explore")
 		u.see("a value each 1mo")
 		records, err := u.datedCSV()
 		u.must(err)

@@ -79,6 +79,7 @@ func TestReports(t *testing.T) {
 		u.visit("#/dashboards?name=sales&from=2025-10&to=2025-10")
 		u.see("Europe/Berlin", "1635064.25", "To include every event, choose sum.")
 		u.click("Daily")
+		u.click("Open in Explore")
 		u.see("each 1d in Europe/Berlin")
 	})
 	u.run("a typed threshold is saved", func(_ *testing.T, u *user) {
