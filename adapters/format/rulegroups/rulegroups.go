@@ -4,10 +4,12 @@ package rulegroups
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"time"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamllimit"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -25,6 +28,9 @@ const FileBytesMax = 8 << 20
 // ErrTooLarge is returned for a file that exceeds FileBytesMax.
 var ErrTooLarge = fault.Newf(fault.TooLarge, "body_too_large", "the rule file exceeds %d bytes; split it",
 	FileBytesMax).WithDetail("limit", FileBytesMax)
+
+// IntervalDefault is the interval of a group that sets none, as in Prometheus.
+const IntervalDefault = time.Minute
 
 // RulesMax bounds the rules and groups of a new file.
 const RulesMax = 50_000
@@ -99,24 +105,36 @@ type foreignGroup struct {
 	PartialResponse string `yaml:"partial_response_strategy"`
 }
 
-// plain returns the group as Prometheus has it, or an error if that would change its results.
-func (g *foreignGroup) plain() (Group, error) {
+// plain returns the group of a file as Prometheus has it, or an error if that would change its results.
+func (g *foreignGroup) plain(file string) (Group, error) {
 	switch {
 	case len(g.SourceTenants) > 0:
 		return Group{}, fmt.Errorf("group %q: source_tenants is not supported; rules read all series", g.Name)
-	case g.Aligned:
-		return Group{}, fmt.Errorf("group %q: align_evaluation_time_on_interval is not supported; remove it", g.Name)
 	case g.EvaluationDelay == nil || *g.EvaluationDelay == 0:
 	case g.QueryOffset != nil && *g.QueryOffset != 0 && *g.QueryOffset != *g.EvaluationDelay:
 		return Group{}, fmt.Errorf("group %q: evaluation_delay differs from query_offset; remove it", g.Name)
 	default:
 		g.QueryOffset = g.EvaluationDelay
 	}
+	if g.Aligned {
+		g.QueryOffset = new(alignedOffset(file, &g.Group))
+	}
 	return g.Group, nil
 }
 
-// DecodeGroup decodes a single group, as Mimir's clients send it.
-func DecodeGroup(text []byte) (Group, error) {
+// alignedOffset returns the offset with which a group gets the results of one that is evaluated at the multiples of
+// its interval. Releases that do not know Mimir's field would skip a file that has it.
+func alignedOffset(file string, g *Group) model.Duration {
+	schedule := rule.Group{File: file, Name: g.Name, Interval: cmp.Or(time.Duration(g.Interval), IntervalDefault)}
+	offset := model.Duration(schedule.Phase())
+	if g.QueryOffset != nil {
+		offset += *g.QueryOffset
+	}
+	return offset
+}
+
+// DecodeGroup decodes a single group of a file, as Mimir's clients send it.
+func DecodeGroup(file string, text []byte) (Group, error) {
 	groups, err := decodeAll[foreignGroup](text)
 	if err != nil {
 		return Group{}, err
@@ -124,7 +142,7 @@ func DecodeGroup(text []byte) (Group, error) {
 	if len(groups) != 1 {
 		return Group{}, errors.New("expected one rule group, with name and rules")
 	}
-	return groups[0].plain()
+	return groups[0].plain(file)
 }
 
 // goType is the end of the decoder's message for an unknown field.

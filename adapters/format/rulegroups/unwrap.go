@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -23,34 +24,44 @@ type wrapper struct {
 	Groups    []foreignGroup `yaml:"groups"`
 }
 
-// IsWrapped reports whether text begins with a Kubernetes object, or has Mimir's field namespace.
+// IsWrapped reports whether text begins with a Kubernetes object, or has Mimir's fields for a namespace or for
+// alignment.
 func IsWrapped(text []byte) bool {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		var first *struct{ Kind, Namespace yaml.Node }
+		var first *struct{ Kind, Namespace, Groups yaml.Node }
 		if decoder.Decode(&first) != nil {
 			return false
 		}
 		if first != nil {
-			return !first.Kind.IsZero() || !first.Namespace.IsZero()
+			return !first.Kind.IsZero() || !first.Namespace.IsZero() || mentionsAlignment(&first.Groups)
 		}
 	}
 }
 
+func mentionsAlignment(groups *yaml.Node) bool {
+	type group struct {
+		Aligned yaml.Node `yaml:"align_evaluation_time_on_interval"`
+	}
+	var all []group
+	return groups.Decode(&all) == nil && slices.ContainsFunc(all, func(g group) bool { return !g.Aligned.IsZero() })
+}
+
 // Unwrap returns the groups of all documents of a text for which IsWrapped holds. It drops their names and namespaces.
-func Unwrap(text []byte) (groups []Group, _ error) {
+// file is the name under which they will be evaluated.
+func Unwrap(file string, text []byte) (groups []Group, _ error) {
 	documents, err := decodeAll[wrapper](text)
 	if err != nil {
-		return nil, fmt.Errorf("expected a PrometheusRule, or namespace and groups: %w", err)
+		return nil, fmt.Errorf("expected a PrometheusRule, or a rule file of Mimir: %w", err)
 	}
 	for _, w := range documents {
-		if groups, err = w.appendGroups(groups); err != nil {
+		if groups, err = w.appendGroups(file, groups); err != nil {
 			return nil, err
 		}
 	}
 	return groups, nil
 }
 
-func (w *wrapper) appendGroups(groups []Group) (_ []Group, err error) {
+func (w *wrapper) appendGroups(file string, groups []Group) (_ []Group, err error) {
 	own := w.Groups
 	switch w.Kind {
 	case "":
@@ -64,7 +75,7 @@ func (w *wrapper) appendGroups(groups []Group) (_ []Group, err error) {
 		own = w.Spec.Groups
 	case "List", "PrometheusRuleList":
 		for i := range w.Items {
-			if groups, err = w.Items[i].appendGroups(groups); err != nil {
+			if groups, err = w.Items[i].appendGroups(file, groups); err != nil {
 				return nil, err
 			}
 		}
@@ -72,7 +83,7 @@ func (w *wrapper) appendGroups(groups []Group) (_ []Group, err error) {
 		return nil, fmt.Errorf("an object has the kind %.100q; expected PrometheusRule", w.Kind)
 	}
 	for i := range own {
-		g, err := own[i].plain()
+		g, err := own[i].plain(file)
 		if err != nil {
 			return nil, err
 		}

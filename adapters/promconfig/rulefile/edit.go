@@ -18,7 +18,7 @@ func (p Parser) Unwrap(name string, content []byte) ([]byte, error) {
 	if !rulegroups.IsWrapped(content) {
 		return content, nil
 	}
-	groups, err := rulegroups.Unwrap(content)
+	groups, err := rulegroups.Unwrap(name, content)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -46,7 +46,7 @@ func (p Parser) WithGroup(name string, content, group []byte) (edited []byte, gr
 	if err := rulegroups.CheckSize(group); err != nil {
 		return nil, "", fmt.Errorf("%s: %w", name, err)
 	}
-	g, err := rulegroups.DecodeGroup(group)
+	g, err := rulegroups.DecodeGroup(name, group)
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", name, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -48,7 +49,7 @@ func TestUnwrap(t *testing.T) {
 	f("kind: PrometheusRule\ngroups: [{name: b}]\n", "groups in spec")
 	f("\n"+object("a, intervall: 1m"), "line 2: field intervall not found")
 	f(object("a, source_tenants: [b]"), "source_tenants is not supported")
-	f(object("a, align_evaluation_time_on_interval: true"), "align_evaluation_time_on_interval is not supported")
+	f("groups: [{name: a, align_evaluation_time_on_interval: false, rules: [{alert: A, expr: up}]}]", "a 0s up")
 	f(object("a, evaluation_delay: 1m, query_offset: 2m"), "differs from query_offset")
 	f("namespace: n\ngroups: [{name: a, rules: [{alert: A, expr: up +}]}]",
 		`f: group "a", rule 1, "A": could not parse`)
@@ -105,4 +106,31 @@ func TestEditChecksOnlyTheNewRule(t *testing.T) {
 	f(rule.Rule{Alert: "A", Expression: "up +"}, "could not parse expression: 1:5")
 	f(rule.Rule{Record: "r", Expression: "up", For: 1e9}, "invalid field 'for' in recording rule")
 	f(rule.Rule{Alert: "A", Expression: "up", Annotations: map[string]string{"summary": "{{"}}, `annotation "summary"`)
+}
+
+func TestAlignedGroupsRecordAtTheClocksTimes(t *testing.T) {
+	f := func(options, want string, delayMin time.Duration) {
+		t.Helper()
+		at, _ := time.Parse(time.RFC3339, "2026-03-04T"+want+"Z")
+		for _, file := range []string{"api/a", "api/b", "api/é"} {
+			group := "{name: g, align_evaluation_time_on_interval: true, " + options + "rules: [{record: a, expr: b}]}"
+			whole, _ := rulefile.Parser{}.Unwrap(file, []byte("groups: ["+group+"]"))
+			edited, _, _ := rulefile.Parser{}.WithGroup(file, nil, []byte(group))
+			for _, stored := range [][]byte{whole, edited} {
+				groups, err := rulefile.Parse(file, stored, rulefile.Defaults{}) // Prometheus' own parser
+				if err != nil || len(groups) != 1 {
+					t.Fatalf("%s is stored as %q: %v", group, stored, err)
+				}
+				g := groups[0]
+				due := at.Add(g.QueryOffset)
+				if !g.Slot(due).Equal(due) || g.QueryOffset < delayMin || g.QueryOffset >= delayMin+g.Interval {
+					t.Errorf("%s in %s has the offset %v, want a timely result at %s", group, file, g.QueryOffset, want)
+				}
+			}
+		}
+	}
+	f("", "10:07:00", 0)
+	f("interval: 1h, query_offset: 1h1ms, ", "10:59:59.999", time.Hour+time.Millisecond)
+	f("interval: 1d, evaluation_delay: 5m, ", "23:55:00", 5*time.Minute)
+	f("interval: 1500ms, ", "00:00:01.5", 0)
 }

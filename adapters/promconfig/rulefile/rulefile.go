@@ -41,7 +41,7 @@ func Parse(name string, text []byte, d Defaults) ([]rule.Group, error) {
 
 func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]rule.Group, error) {
 	if d.Interval == 0 {
-		d.Interval = time.Minute
+		d.Interval = rulegroups.IntervalDefault
 	}
 	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
 	if len(errs) > 0 {

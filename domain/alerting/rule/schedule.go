@@ -36,6 +36,9 @@ func (g *Group) Slot(now time.Time) time.Time {
 // Next returns the first time after last at which g is due.
 func (g *Group) Next(last time.Time) time.Time { return g.Slot(last).Add(g.Interval) }
 
+// Phase returns how long after each multiple of its interval, counted from 1970, g is due.
+func (g *Group) Phase() time.Duration { return time.Duration(g.Next(time.Unix(0, -1)).UnixNano()) }
+
 // Due returns how many evaluations of g are due after last and up to now.
 func (g *Group) Due(last, now time.Time) int {
 	next := g.Next(last)
