@@ -30,6 +30,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "retention_size", After: oversizeAfter, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindExceeded() },
 		)},
+		{Code: "retention_ignored", Informational: true, Find: n.ofMember(
+			func(m *member) string { return n.config.FindIgnoredRetention(m.view.Retention()) },
+		)},
 		{Code: "retention_size_ignored", Informational: true, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindIgnored() },
 		)},

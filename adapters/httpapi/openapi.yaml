@@ -1694,7 +1694,7 @@ paths:
         - {name: from, in: query, required: true, schema: {type: string}, example: "-1d"}
         - {name: to, in: query, schema: {type: string}}
         - {name: group, in: query, description: Backfill only this group of the file, schema: {type: string}}
-        - {name: overwrite, in: query, description: The number of samples that no rule wrote and that may be overwritten, schema: {type: integer, minimum: 1}}
+        - {name: overwrite, in: query, description: The number of samples at other times than the rules' to accept; their periods are skipped, schema: {type: integer, minimum: 1}}
       responses:
         "200":
           description: The samples stored and the progress of the backfill
@@ -1708,6 +1708,8 @@ paths:
                   samples: {type: integer}
                   complete: {type: boolean}
                   next: {type: string, format: date-time, description: "If the backfill is incomplete, repeat the request from this time"}
+                  skipped: {type: integer, description: Results that were not written because their period has one at another time}
+                  kept: {type: integer, description: Stored results that were not reproduced and stay because their input may have expired}
                   leftover:
                     type: array
                     description: Up to 100 series with stored results that the backfill did not reproduce and has kept
@@ -2311,6 +2313,17 @@ components:
                     name: {type: string}
                     samples: {type: integer}
         unmatched_rules: {type: array, items: {type: string}, description: The patterns of the rules that apply to no metric}
+        hidden_rules:
+          type: array
+          description: Rules that would keep metrics longer than the earlier rule that applies to them
+          items:
+            type: object
+            required: [rule, by, metrics]
+            additionalProperties: false
+            properties:
+              rule: {type: string, description: The pattern of the later rule}
+              by: {type: string, description: The pattern of the rule that applies}
+              metrics: {type: array, items: {type: string}}
     Health:
       type: object
       required: [status, message, node_id, role, shards, under_replicated]

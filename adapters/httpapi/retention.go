@@ -100,6 +100,12 @@ type (
 		OverSize      *expiringDaysJSON `json:"over_size,omitempty"`
 		Spans         []backlogSpanJSON `json:"spans"`
 		Unmatched     []string          `json:"unmatched_rules,omitempty"`
+		Hidden        []hiddenRuleJSON  `json:"hidden_rules,omitempty"`
+	}
+	hiddenRuleJSON struct {
+		Rule    string   `json:"rule"`
+		By      string   `json:"by"`
+		Metrics []string `json:"metrics"`
 	}
 	expiringDaysJSON struct {
 		First string `json:"first"`
@@ -125,6 +131,9 @@ func backlogJSONOf(b inbound.RetentionBacklog) backlogJSON {
 		Spans: []backlogSpanJSON{}, Estimated: b.Estimated,
 	}
 	response.Unmatched = b.Unmatched
+	for _, h := range b.Hidden {
+		response.Hidden = append(response.Hidden, hiddenRuleJSON(h))
+	}
 	if days := b.OverSize; days != nil {
 		response.OverSize = &expiringDaysJSON{First: days.First.String(), Last: days.Last.String()}
 	}

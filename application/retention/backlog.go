@@ -108,6 +108,7 @@ func (a *Admin) count(ctx context.Context, policy metric.RetentionPolicy, b *inb
 		return err
 	}
 	b.Partial = b.Partial || listed.Truncated
+	b.Hidden = policy.HiddenRules(listed.Items)
 	var (
 		mu     sync.Mutex
 		errs   []error

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -124,9 +125,19 @@ func (c Config) Settings() cluster.Settings {
 
 // WarnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
 func (c Config) WarnOfRetention(logger zerolog.Logger, state *cluster.State) {
-	if kept := state.Retention(); c.IsSet("RETENTION") && c.RetentionPolicy.String() != kept.String() {
+	if kept := state.Retention(); c.FindIgnoredRetention(kept) != "" {
 		logger.Warn().Stringer("configured", c.RetentionPolicy).Stringer("cluster", kept).
 			Msg("RETENTION differs from the cluster's retention, which applies; " +
 				"change that with PUT /cluster/retention")
 	}
+}
+
+// FindIgnoredRetention describes a RETENTION that differs from the cluster's policy, or returns "". It suggests no
+// command, since setting the option's value would remove the policy's other rules.
+func (c Config) FindIgnoredRetention(policy metric.RetentionPolicy) string {
+	if !c.IsSet("RETENTION") || c.RetentionPolicy.String() == policy.String() {
+		return ""
+	}
+	return "RETENTION=" + c.Retention + " is not in force, because it applies only to a new cluster; " +
+		"the cluster's policy is " + policy.String()
 }

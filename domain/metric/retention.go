@@ -181,6 +181,35 @@ func (p RetentionPolicy) KeepsForever(name string) bool {
 	return i >= 0 && p.Rules[i].Keep == 0
 }
 
+// HiddenRule is a rule that would keep some metrics longer than the earlier rule that applies to them.
+type HiddenRule struct {
+	Rule, By string // the patterns of the later and the earlier rule
+	Metrics  []string
+}
+
+// HiddenRules returns the rules that are hidden for some of these metrics.
+func (p RetentionPolicy) HiddenRules(names []string) (hidden []HiddenRule) {
+	for _, name := range names {
+		first := slices.IndexFunc(p.Rules, func(r RetentionRule) bool { return r.Matches(name) })
+		if first < 0 || p.Rules[first].Keep == 0 {
+			continue
+		}
+		by := p.Rules[first]
+		for _, r := range p.Rules[first+1:] {
+			if isLonger := r.Keep == 0 || r.Keep > by.Keep; !isLonger || !r.Matches(name) {
+				continue
+			}
+			i := slices.IndexFunc(hidden, func(h HiddenRule) bool { return h.Rule == r.Pattern && h.By == by.Pattern })
+			if i < 0 {
+				i = len(hidden)
+				hidden = append(hidden, HiddenRule{Rule: r.Pattern, By: by.Pattern})
+			}
+			hidden[i].Metrics = append(hidden[i].Metrics, name)
+		}
+	}
+	return hidden
+}
+
 func cutoffOf(now Timestamp, keep time.Duration) Timestamp {
 	if keep == 0 {
 		return TimestampMin

@@ -129,6 +129,8 @@ type RetentionBacklog struct {
 	Spans []BacklogSpan
 	// Unmatched has the patterns of the rules that apply to no metric.
 	Unmatched []string
+	// Hidden has the rules that would keep metrics longer than the earlier rule that applies to them.
+	Hidden []metric.HiddenRule
 	// Partial reports that there was no time to count all samples: there are more.
 	Partial bool
 	// Estimated reports that a size limit applies, which may take more or fewer days than Spans has.

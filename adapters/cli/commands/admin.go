@@ -147,6 +147,11 @@ func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 	for _, pattern := range b.Unmatched {
 		s.notef("The rule %s applies to no metric.", show.Plain(pattern))
 	}
+	for _, h := range b.Hidden {
+		s.notef("Warning: the rule %s comes first, and hides the longer period of %s from %s. "+
+			"If that is not intended, change their order.",
+			show.Plain(h.By), show.Plain(h.Rule), show.Plain(show.Abbreviate(h.Metrics)))
+	}
 	switch {
 	case fault.KindOf(err) == fault.Invalid && err != nil:
 		return err
@@ -197,6 +202,10 @@ type backlogResponse struct {
 		}
 	}
 	Unmatched []string `json:"unmatched_rules"`
+	Hidden    []struct {
+		Rule, By string
+		Metrics  []string
+	} `json:"hidden_rules"`
 }
 
 func runConfirmRetention(ctx context.Context, s *session) error {
