@@ -16,6 +16,8 @@ type (
 	backfillJSON struct {
 		Samples  int                 `json:"samples"`
 		Complete bool                `json:"complete"`
+		Skipped  int                 `json:"skipped,omitempty"`
+		Kept     int                 `json:"kept,omitempty"`
 		Next     string              `json:"next,omitempty"`
 		Later    []backfillStartJSON `json:"later,omitempty"`
 		Leftover []leftoverJSON      `json:"leftover,omitempty"`
@@ -35,7 +37,7 @@ type (
 )
 
 func backfillJSONOf(p inbound.BackfillReply) backfillJSON {
-	j := backfillJSON{Samples: p.Samples, Complete: p.Complete}
+	j := backfillJSON{Samples: p.Samples, Complete: p.Complete, Skipped: p.Skipped, Kept: p.Kept}
 	if !p.Complete {
 		j.Next = p.Next.String()
 	}

@@ -41,6 +41,14 @@ func (s *State) beginRetention(p metric.RetentionPolicy) {
 	}
 }
 
+// firstRetentionEpoch is the epoch of a policy that is set right after NewState.
+const firstRetentionEpoch = 3
+
+// HasFirstRetention reports whether the cluster is known to have had no other policy than the present one.
+func (s *State) HasFirstRetention() bool {
+	return s.retention.Epoch <= firstRetentionEpoch && s.blueprint.RestoredAt == 0
+}
+
 // ConfirmTime records the time that an operator has confirmed.
 func (s *State) ConfirmTime(at metric.Timestamp) {
 	s.epoch++

@@ -26,7 +26,7 @@ type BackfillRequest struct {
 	File     string // the name of a file that was set over the API, or the File of groups
 	Group    string // of the file; empty: all
 	From, To metric.Timestamp
-	// Overwrite is how many samples in the target metrics that no rule wrote the caller accepts to overwrite.
+	// Overwrite is how many samples in the target metrics that no rule wrote the caller accepts. They are kept.
 	Overwrite int64
 	// Watch is called before each part of the work, with its time range. The part runs in the returned context and ends
 	// with a call of done, which returns the error to continue with.
@@ -36,6 +36,8 @@ type BackfillRequest struct {
 // BackfillReply says what was recorded.
 type BackfillReply struct {
 	Samples  int
+	Skipped  int // results that were not written, because their period has one at another time
+	Kept     int // stored results that were not reproduced, and stay because their input may have expired
 	Complete bool
 	Next     metric.Timestamp // if incomplete: everything before is stored, so resume from here
 	Later    []BackfillStart  // rules that begin later than requested
@@ -87,7 +89,8 @@ type Rules interface {
 	EditRule(ctx context.Context, file string, edit rule.Edit) error
 
 	// Backfill stores what recording rules would have recorded, at the times at which they would have been evaluated,
-	// but never for times whose samples have partly expired. It replaces what has the same series and time. At ctx's
+	// but never for times whose samples have partly expired. It replaces what has the same series and time, unless its
+	// input may have expired, and adds nothing to a period that has a result at another time. At ctx's
 	// deadline it returns how far it came. A call that failed may be repeated. It returns NotFound
 	// (no_recording_rules), Conflict (samples_of_others, with the detail samples) if there are more samples that no
 	// rule has written than Overwrite, and Exhausted (past_running) while this node has other such work.

@@ -38,6 +38,8 @@ type RuleEngine interface {
 type BackfillEngine interface {
 	// Reads is that of RuleEngine.
 	Reads(r *rule.Rule) (metrics []string, known bool)
+	// Inputs is that of RuleEngine.
+	Inputs(r *rule.Rule) []rule.Input
 	// Lookback returns how old the samples may be that r reads. It returns Unprocessable if r cannot be backfilled.
 	Lookback(r *rule.Rule) (time.Duration, error)
 	// RecordRange calls use once with each series that r, a recording rule of g, would have recorded at from and at
@@ -56,7 +58,7 @@ type RuleParser interface {
 	// load. It fails early on files for which Parse would take long.
 	Check(file string, content []byte) error
 	// Unwrap converts a PrometheusRule or a rule file of Mimir to a rule file that every release can load. It returns
-	// other content unchanged.
+	// other content unchanged. The offset that aligns a group depends on file.
 	Unwrap(file string, content []byte) ([]byte, error)
 	// WithGroup returns content, which may be nil, with a group added or in place of the one with its name. It checks
 	// the new group as Check does.

@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,12 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/format/bounds"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -142,75 +139,6 @@ func (c *factory) setRules(ctx context.Context, s *session, history string) (err
 		return err
 	}
 	return s.backfill(ctx, name, history)
-}
-
-// backfillResponse reports the progress of a backfill.
-type backfillResponse struct {
-	Samples  int
-	Complete bool
-	Next     string
-	Later    []struct{ Group, Record, From string }
-	Leftover []leftover
-}
-
-// samplesIn returns the number of samples that an error refers to.
-func samplesIn(f *fault.Error) string {
-	for _, d := range f.Details() {
-		if d.Name == client.DetailSamples {
-			return fmt.Sprint(d.Value)
-		}
-	}
-	return ""
-}
-
-// backfillTimeout is how long the server backfills before it reports its progress.
-const backfillTimeout = "5s"
-
-// backfill makes the server backfill the recording rules of a file.
-func (s *session) backfill(ctx context.Context, name, history string) error {
-	query := url.Values{"from": {"-" + history}, "timeout": {backfillTimeout}}
-	p := cli.NewProgress(s.stderr, -1)
-	defer p.End()
-	var closed closedDays
-	var skipped error
-	left := leftovers{}
-	for samples := 0; ; {
-		response, err := fetchJSON[backfillResponse](ctx, s,
-			client.Request{Method: http.MethodPost, Path: rulesPath(name) + "/evaluate", Query: query})
-		switch f := fault.From(err); {
-		case err != nil && f.Code() == "samples_of_others" && query.Get("overwrite") == "":
-			others := samplesIn(f)
-			p.End()
-			s.notef("The rules record metrics that have %s samples which no rule has written.", others)
-			if err := s.confirm(ctx, "Store the results among them?"); err != nil {
-				return err
-			}
-			query.Set("overwrite", others)
-			continue
-		case closed.learn(err):
-			from, err := s.parseTime(ctx, "history", "-"+history)
-			if err != nil {
-				return err
-			}
-			skipped = archive.ClosedError("not backfilled: the time", from, *closed.before)
-			query.Set("from", closed.before.String())
-			continue
-		case err != nil:
-			return fmt.Errorf("backfill from %s (it is safe to repeat the command): %w", query.Get("from"), err)
-		}
-		samples += response.Samples
-		left.add(response.Leftover)
-		if response.Complete {
-			p.End()
-			for _, l := range response.Later {
-				s.notef("%s begins at %s: earlier samples that it reads have expired", l.Record, l.From)
-			}
-			left.report(s)
-			return cmp.Or(s.outf("backfilled %s", plural(samples, "sample")), skipped)
-		}
-		p.Step("backfilled up to %s", response.Next)
-		query.Set("from", response.Next)
-	}
 }
 
 func runShowRules(ctx context.Context, s *session) error {

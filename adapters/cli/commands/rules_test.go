@@ -42,6 +42,15 @@ func TestRules(t *testing.T) {
 	if code != 0 || !strings.Contains(stderr, removal) {
 		t.Errorf("exit code %d\n%swant %s", code, stderr, removal)
 	}
+	f.results["POST /rules/a%2Fb/evaluate"] = `{"complete":true,"skipped":3,"kept":2}`
+	_, _, stderr = f.run("rules", "set", "a/b", good, "--history=1d")
+	if !strings.Contains(stderr, "skipped 3 periods") || !strings.Contains(stderr, "kept 2 results") {
+		t.Errorf("%s\nwant the numbers of skipped and kept results", stderr)
+	}
+	f.results["POST /rules/a%2Fb/evaluate"] = `504 {"error":{"code":"timeout","message":"too slow"}}`
+	const evaluate = "POST /rules/a%2Fb/evaluate?from=-1d&timeout="
+	f.expect("rules set a/b "+good+" --history 1d", 1, "too slow", "PUT /rules/a%2Fb groups: []",
+		evaluate+"5s", evaluate+"1m", evaluate+"15m")
 	f.expect("rules rm a/b", 0, "removed a/b; its recorded samples are kept", "DELETE /rules/a%2Fb")
 }
 

@@ -38,8 +38,8 @@ func (l leftovers) report(s *session) {
 		return
 	}
 	s.notef("Some stored results were not reproduced, and still count. Unless another writer stored them or their " +
-		"input has expired, remove them, and then repeat the backfill. Each command deletes its whole range, also " +
-		"in series with further tags, and asks first:")
+		"input was deleted to save space, remove them, and then repeat the backfill. Each command deletes its " +
+		"whole range, also in series with further tags, and asks first:")
 	for _, series := range slices.Sorted(maps.Keys(l)) {
 		one := l[series]
 		s.notef("  raftmetrics rm %s --from %s --to %s  # %s",

@@ -2,7 +2,7 @@
 //
 // It works through the range in slices, and through the rules of each slice in the order in which they read each
 // other's output. Its writes replace samples with the same series and timestamp, so an interrupted backfill
-// can be repeated.
+// can be repeated. DESIGN.md says which stored results it leaves alone.
 package backfill
 
 import (
@@ -71,9 +71,13 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	if err != nil {
 		return inbound.BackfillReply{}, err
 	}
-	closed := b.config.View.State().Archive().Boundary().Closed
+	state := b.config.View.State()
+	closed := state.Archive().Boundary().Closed
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
-	r := &run{Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, closed: closed, leftover: leftovers{}}
+	r := &run{
+		Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, leftover: leftovers{},
+		policyChanged: !state.HasFirstRetention(),
+	}
 	if req.From < closed && to < closed {
 		return inbound.BackfillReply{}, archive.ClosedError("the backfill lies", req.From, closed)
 	}
@@ -97,9 +101,11 @@ type run struct {
 	*Backfiller
 	jobs     []*job
 	from, to metric.Timestamp
-	closed   metric.Timestamp // the end of the closed days
-	samples  int
-	leftover leftovers
+	// policyChanged is set if an earlier retention policy may have expired more than the present one.
+	policyChanged bool
+
+	samples, skipped, kept int
+	leftover               leftovers
 }
 
 // all processes slices until the range is complete or ctx reaches its deadline.
@@ -150,7 +156,10 @@ func (r *run) all(
 
 // reply reports that the range is backfilled up to, but excluding, next.
 func (r *run) reply(next metric.Timestamp) inbound.BackfillReply {
-	reply := inbound.BackfillReply{Samples: r.samples, Next: next, Complete: next > r.to, Leftover: r.leftover.sorted()}
+	reply := inbound.BackfillReply{
+		Samples: r.samples, Skipped: r.skipped, Kept: r.kept, Leftover: r.leftover.sorted(),
+		Next: next, Complete: next > r.to,
+	}
 	for _, j := range r.jobs {
 		if j.from > r.from {
 			reply.Later = append(reply.Later,
@@ -169,29 +178,20 @@ func isTooLarge(err error) bool {
 
 // slice computes and stores the results of all rules in [at, end).
 func (r *run) slice(ctx context.Context, at, end metric.Timestamp) error {
-	stored := 0
 	for _, j := range r.jobs {
 		if err := r.refreshStart(j); err != nil {
 			return err
 		}
-		var n int
-		var err error
-		if j.fillsOnly {
-			n, err = r.fill(ctx, j, max(at, j.from), end)
-		} else {
-			n, err = j.record(ctx, r.Backfiller, max(at, j.from), end)
-		}
-		if err != nil {
+		if err := r.backfillSlice(ctx, j, at, end); err != nil {
 			return err
 		}
-		stored += n
-	}
-	if err := r.findLeftovers(ctx, at, end); err != nil {
-		return err
 	}
 	for _, j := range r.jobs { // only now, so that a failed slice is retried from the previous state
+		r.findLeftovers(j)
 		j.open = j.next
+		r.samples += j.samples
+		r.skipped += j.skipped
+		r.kept += j.kept
 	}
-	r.samples += stored
 	return nil
 }

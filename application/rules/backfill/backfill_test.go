@@ -32,6 +32,8 @@ type engine struct {
 
 func (*engine) Reads(r *rule.Rule) ([]string, bool) { return []string{r.Expression}, true }
 
+func (*engine) Inputs(*rule.Rule) []rule.Input { return nil }
+
 func (*engine) Lookback(*rule.Rule) (time.Duration, error) { return 10 * time.Minute, nil }
 
 func (e *engine) RecordRange(
@@ -355,7 +357,7 @@ func TestLeftoversAreReported(t *testing.T) {
 			r := newRig(t, g)
 			r.config.Registry.Set("files", []rule.Group{g, {File: "other", Interval: time.Second, Rules: others}})
 			column := rawdata.NewRegularColumn(start.UnixMicro(), 60e6, make([]float64, 6))
-			for range 2 {
+			for range 1 + len(g.Rules) {
 				r.queries.Scan(anything).
 					Return(&samplestore.Pages{{Series: r.output(), Columns: []rawdata.Column{column}}})
 			}

@@ -1,7 +1,6 @@
 package backfill
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -27,6 +26,19 @@ func (j *job) accountsFor(series metric.Series, at metric.Timestamp) bool {
 	return j.produced[series.Key()].Contains(int64(at)) || at < j.sampleTime(j.from.Time())
 }
 
+// forgetReproduced reduces j.stored to the possible leftovers, so that a slice does not hold the results of all rules.
+func (j *job) forgetReproduced() {
+	rest := map[string]storedSeries{}
+	for key, s := range j.stored {
+		for _, result := range s.between(j.began, j.ended) {
+			if metric.IsFinite(result.value) && !j.accountsFor(s.series, result.at) && j.group.WritesAt(result.at) {
+				rest[key] = storedSeries{s.series, append(rest[key].results, result)}
+			}
+		}
+	}
+	j.stored = rest
+}
+
 // leftovers are indexed by the key of their series.
 type leftovers map[string]inbound.Leftover
 
@@ -50,35 +62,32 @@ func (l leftovers) sorted() (list []inbound.Leftover) {
 	return list
 }
 
-// findLeftovers notes the stored results of the slice [at, end) that no job has reproduced. If it fails, it notes none.
-func (r *run) findLeftovers(ctx context.Context, at, end metric.Timestamp) error {
-	found := maps.Clone(r.leftover)
-	for _, j := range r.jobs {
-		name := j.rule.Record
-		isOwn := func(g *rule.Group) bool { return g.Key() == j.group.Key() }
-		siblings := slices.DeleteFunc(slices.Clone(r.jobs), func(other *job) bool {
-			return other.rule.Record != name || !isOwn(other.group)
-		})
-		first, last := j.group.Next((max(at, j.from) - 1).Time()), j.group.Slot((end - 1).Time())
-		if j.fillsOnly || siblings[0] != j || last.Before(first) {
-			continue
-		}
-		others := slices.DeleteFunc(r.groupsRecording(name), isOwn)
-		check := func(series metric.Series, at metric.Timestamp) {
-			if slices.ContainsFunc(siblings, func(s *job) bool { return s.accountsFor(series, at) }) {
-				return
-			}
+// findLeftovers notes the stored results of j's metric and slice that no job has reproduced.
+func (r *run) findLeftovers(j *job) {
+	isOwn := func(g *rule.Group) bool { return g.Key() == j.group.Key() }
+	siblings := slices.DeleteFunc(slices.Clone(r.jobs), func(other *job) bool {
+		return other.rule.Record != j.rule.Record || !isOwn(other.group)
+	})
+	if j.fillsOnly || siblings[0] != j {
+		return
+	}
+	others := slices.DeleteFunc(r.groupsRecording(j.rule.Record), isOwn)
+	for _, key := range slices.Sorted(maps.Keys(j.stored)) {
+		series := j.stored[key].series
+		for _, result := range j.stored[key].results {
+			at := result.at
+			accounts := func(s *job) bool { return s.accountsFor(series, at) }
 			explains := func(g *rule.Group) bool { return g.WritesAt(at) && mayRecord(g, series) }
-			if j.group.WritesAt(at) && !slices.ContainsFunc(others, explains) {
-				found.add(series, at)
+			mayLackInput := func(s *job) bool { return at < s.intactFrom || (r.policyChanged && !s.producedAt[at]) }
+			switch {
+			case slices.ContainsFunc(siblings, accounts) || slices.ContainsFunc(others, explains):
+			case slices.ContainsFunc(siblings, mayLackInput):
+				j.kept++
+			default:
+				r.leftover.add(series, at)
 			}
-		}
-		if err := r.eachStored(ctx, name, j.sampleTime(first), j.sampleTime(last), check); err != nil {
-			return err
 		}
 	}
-	r.leftover = found
-	return nil
 }
 
 // mayRecord reports whether a series has the name and the labels of one of a group's rules.

@@ -6,12 +6,9 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // expiryAhead is how early a sample counts as expired, because it must still exist when the slice is stored.
@@ -31,6 +28,7 @@ func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) ([]*
 				continue
 			}
 			j := &job{group: &g, rule: &g.Rules[k], from: req.From, fillsOnly: !isRequested}
+			j.intactFrom = metric.TimestampMax
 			j.reads, j.known = b.config.Engine.Reads(j.rule)
 			switch j.lookback, err = b.config.Engine.Lookback(j.rule); {
 			case err != nil && isRequested:
@@ -94,7 +92,7 @@ func (r *run) refreshStart(j *job) error {
 		}
 	}
 	if complete != metric.TimestampMin {
-		j.from = max(j.from, complete+metric.Timestamp((j.lookback+j.group.QueryOffset).Microseconds()))
+		j.from = max(j.from, complete+micros(j.lookback+j.group.QueryOffset))
 	}
 	return nil
 }
@@ -121,7 +119,7 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 		return nil
 	}
 	return fault.Newf(fault.Conflict, "samples_of_others",
-		"%s has samples that its rule has not written, %d in all; if the rule's results belong among them, "+
+		"%s has samples at other times than its rule's, %d in all; to keep them and fill the other periods, "+
 			"repeat the request with overwrite=%d", first, foreign, foreign).
 		WithDetail("samples", foreign)
 }
@@ -129,10 +127,11 @@ func (r *run) rejectForeign(ctx context.Context, confirmed int64) error {
 // countForeign counts the samples of a metric at timestamps at which no group writes it.
 func (r *run) countForeign(ctx context.Context, name string) (foreign int64, err error) {
 	groups := r.groupsRecording(name)
-	err = r.eachStored(ctx, name, r.from, r.to, func(_ metric.Series, at metric.Timestamp) {
-		if !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.WritesAt(at) }) {
+	err = r.eachValue(ctx, name, r.from, r.to, func(_ metric.Series, at metric.Timestamp, value float64) error {
+		if metric.IsFinite(value) && !slices.ContainsFunc(groups, func(g *rule.Group) bool { return g.WritesAt(at) }) {
 			foreign++
 		}
+		return nil
 	})
 	return foreign, err
 }
@@ -151,39 +150,4 @@ func (r *run) groupsRecording(name string) (groups []*rule.Group) {
 		}
 	}
 	return groups
-}
-
-// eachStored visits the finite samples of a metric in [from, to], those of a series in order.
-func (r *run) eachStored(
-	ctx context.Context, name string, from, to metric.Timestamp, visit func(metric.Series, metric.Timestamp),
-) error {
-	return r.eachValue(ctx, name, from, to, func(series metric.Series, at metric.Timestamp, value float64) {
-		if metric.IsFinite(value) {
-			visit(series, at)
-		}
-	})
-}
-
-// eachValue is eachStored for all stored values.
-func (r *run) eachValue(
-	ctx context.Context, name string, from, to metric.Timestamp, visit func(metric.Series, metric.Timestamp, float64),
-) error {
-	of, err := metric.New(name)
-	if err != nil {
-		return err
-	}
-	// Backfills cover only open days, so the archive would only be asked whether a new metric exists.
-	ctx = new(optional.Archive).Allow(ctx)
-	times, err := calendar.NewTimeRange(&from, &to)
-	if err != nil {
-		return err
-	}
-	stored := r.config.Queries.Scan(inbound.ScanRequest{Selector: rawdata.Selector{Metric: of, Range: times}})
-	return inbound.Drain(ctx, stored, func(s *rawdata.Series) {
-		for _, c := range s.Columns {
-			for k, value := range c.Values() {
-				visit(s.Series, metric.Timestamp(c.At(k)), value)
-			}
-		}
-	})
 }

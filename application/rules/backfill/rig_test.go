@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -54,6 +55,9 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 	documents.EXPECT().Get(gomock.Any(), gomock.Any()).
 		Return(outbound.Document{}, fault.New(fault.NotFound, "document_unknown", "none")).AnyTimes()
 	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).Return(groups, nil).AnyTimes()
+	oldest := rawdata.Series{Columns: []rawdata.Column{rawdata.NewColumn([]int64{0}, []float64{1})}} // of every input
+	r.queries.SamplesPage(anything, anything).
+		Return(inbound.Page{Series: []rawdata.Series{oldest}}, func() {}, nil).AnyTimes()
 	r.engine.Lookback(gomock.Any()).AnyTimes()
 	r.engine.Reads(gomock.Any()).
 		DoAndReturn(func(of *rule.Rule) ([]string, bool) { return []string{of.Expression}, of.Expression != "*" }).

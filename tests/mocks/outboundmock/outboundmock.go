@@ -240,6 +240,44 @@ func (m *MockBackfillEngine) EXPECT() *MockBackfillEngineMockRecorder {
 	return m.recorder
 }
 
+// Inputs mocks base method.
+func (m *MockBackfillEngine) Inputs(r *rule.Rule) []rule.Input {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Inputs", r)
+	ret0, _ := ret[0].([]rule.Input)
+	return ret0
+}
+
+// Inputs indicates an expected call of Inputs.
+func (mr *MockBackfillEngineMockRecorder) Inputs(r any) *MockBackfillEngineInputsCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Inputs", reflect.TypeOf((*MockBackfillEngine)(nil).Inputs), r)
+	return &MockBackfillEngineInputsCall{Call: call}
+}
+
+// MockBackfillEngineInputsCall wrap *gomock.Call
+type MockBackfillEngineInputsCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockBackfillEngineInputsCall) Return(arg0 []rule.Input) *MockBackfillEngineInputsCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockBackfillEngineInputsCall) Do(f func(*rule.Rule) []rule.Input) *MockBackfillEngineInputsCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockBackfillEngineInputsCall) DoAndReturn(f func(*rule.Rule) []rule.Input) *MockBackfillEngineInputsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // Lookback mocks base method.
 func (m *MockBackfillEngine) Lookback(r *rule.Rule) (time.Duration, error) {
 	m.ctrl.T.Helper()
