@@ -86,6 +86,17 @@ func (n historyNotes) UploadLabelsUnknown() {
 		"import both with one command, or give the labels with --tag")
 }
 
+// PossibleReplicas implements history.Observer.
+func (n historyNotes) PossibleReplicas(names []string) {
+	for _, name := range names {
+		n.notef("warning: overlapping blocks differ in the external label %s, and become separate series. If it "+
+			"marks replicas, sums count each sample several times: then delete the series that were imported with "+
+			"it, run `thanos compact --deduplication.replica-label=%s` on your copy of the bucket, with "+
+			"--deduplication.func=penalty for a pair of Prometheus servers, and import that",
+			show.Plain(name), show.Plain(shellWord(name)))
+	}
+}
+
 // SkippedBlock implements history.Observer.
 func (n historyNotes) SkippedBlock(name string) {
 	n.notef("skipped %s, which an earlier directory has, too", name)

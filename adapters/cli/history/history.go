@@ -34,6 +34,8 @@ type Observer interface {
 	AddingLabels(external labels.Labels)
 	// UploadLabelsUnknown says that Thanos uploads the blocks, with labels that neither a bucket nor a tag gives.
 	UploadLabelsUnknown()
+	// PossibleReplicas names the external labels in which alone overlapping blocks differ.
+	PossibleReplicas(labels []string)
 	// SkippedBlock names a block that an earlier directory has, too.
 	SkippedBlock(name string)
 	// Interrupted gives the time before which a failed import has stored all samples.
@@ -60,6 +62,7 @@ type Importer struct {
 	observer Observer
 	options  Options
 	blocks   map[string]bool // that are imported, with the added tags
+	replicas replicaFinder
 }
 
 // New returns an Importer into a cluster.
@@ -126,7 +129,11 @@ func (i *Importer) Import(ctx context.Context, d Directory) (_ Result, err error
 		return Result{}, err
 	}
 	isOutside := func(p promtsdb.Part) bool { return p.End() <= d.FromMillis || p.Begin() > d.ToMillis }
-	if err := h.storeParts(ctx, slices.DeleteFunc(slices.Clone(parts), isOutside)); err != nil {
+	selected := slices.DeleteFunc(slices.Clone(parts), isOutside)
+	if names := i.replicas.add(selected); len(names) > 0 {
+		i.observer.PossibleReplicas(names)
+	}
+	if err := h.storeParts(ctx, selected); err != nil {
 		return Result{}, err
 	}
 	return Result{

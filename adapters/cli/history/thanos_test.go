@@ -2,9 +2,11 @@ package history_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -72,4 +74,37 @@ func TestImportOfABucketAndItsPrometheus(t *testing.T) {
 	f("skipped "+block, 540, bucket, local)
 	f("skipped "+block, 540, local, bucket)
 	f("give the labels with --tag", 0, local)
+}
+
+func TestPossibleReplicasAreNamed(t *testing.T) {
+	metas, _ := filepath.Glob(filepath.Join(dataDirectory(t), "*", "meta.json"))
+	// The first labels go to the first block, and the others to copies of the block with this number.
+	f := func(want string, number int, labels ...string) {
+		t.Helper()
+		bucket := t.TempDir()
+		for i, set := range labels {
+			source := metas[min(i, number)]
+			block := filepath.Join(bucket, fmt.Sprintf("%026d", i))
+			meta, err := os.ReadFile(source)
+			meta = append([]byte(`{"thanos":{"labels":{`+set+`}},`), meta[1:]...)
+			if err := errors.Join(err, os.CopyFS(block, os.DirFS(filepath.Dir(source))),
+				os.WriteFile(filepath.Join(block, "meta.json"), meta, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r := &receiver{}
+		r.mu.stored, r.mu.respond = map[string]uint64{}, func(int) string { return "" }
+		code, out, _ := r.run(t, bucket)
+		var named []string
+		for _, match := range regexp.MustCompile(`replica-label='(\w+)'`).FindAllStringSubmatch(out, -1) {
+			named = append(named, match[1])
+		}
+		if code != 0 || strings.Join(named, ",") != want {
+			t.Errorf("%v: exit code %d, %s\nwant it to name %q", labels, code, out, want)
+		}
+	}
+	f("r", 0, `"r":"0","site":"eu"`, `"r":"1","site":"eu"`, `"r":"2","site":"eu"`)
+	f("", 1, `"r":"0"`, `"r":"1"`)
+	f("", 0, `"r":"0"`, `"r":"0"`)
+	f("", 0, `"r":"0","site":"eu"`, `"r":"1","site":"us"`)
 }

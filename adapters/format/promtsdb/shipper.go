@@ -30,6 +30,14 @@ func ShippedLabels(path string, others []string) (external map[string]string, is
 	return nil, true
 }
 
+// ExternalLabels returns the labels that Thanos has given to a block of raw samples, and nil for other parts.
+func ExternalLabels(p Part) map[string]string {
+	if b, is := p.(*block); is && b.meta.Thanos.Downsample.Resolution == 0 {
+		return b.external()
+	}
+	return nil
+}
+
 func readJSON(path string, value any) bool {
 	text, err := os.ReadFile(path)
 	return err == nil && json.Unmarshal(text, value) == nil

@@ -329,3 +329,19 @@ func TestTwoCarriageReturnsAfterAQuote(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestTablesOfInfluxDB1(t *testing.T) {
+	f := func(metric, content string, want bool, tags ...string) {
+		t.Helper()
+		got := judge(content, samplefile.Options{Name: "f.csv", Metric: metric, Tags: tags})
+		if strings.Contains(got, "influx_inspect export") != want || !strings.HasPrefix(got, "time/used/") {
+			t.Errorf("%s: %s; want the warning: %v", content, got, want)
+		}
+	}
+	f("", "name,tags,time,used|mem,host=a,1764239400000000000,5", true)
+	f("", "name,tags,time,used|mem,host=a,2025-11-27T10:30:00Z,5", true)
+	f("", "name,time,host,used|mem,1764239400000000000,a,5", true)
+	f("mem_used", "name,time,host,used|mem,1764239400000000000,a,5", true)
+	f("mem_used", "name,time,host,used|mem,1764239400000000000,a,5", false, "host")
+	f("", "name,time,used|Ann,2025-11-27T10:30:00Z,5", false)
+}

@@ -74,7 +74,7 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 		return nil, err
 	}
 	t.first = t.columns
-	t.doubts = t.columns.warnings
+	t.doubts = append(doubtInfluxQL(l, o), t.columns.warnings...)
 	if t.hourly {
 		t.hours.name = t.names[t.columns.times[1]]
 	}

@@ -1,0 +1,28 @@
+package samplefile
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
+)
+
+// unixNanoseconds is how InfluxDB 1.x prints times by default.
+var unixNanoseconds = regexp.MustCompile(`^\d{19}$`)
+
+// doubtInfluxQL warns of the CSV of InfluxDB 1.x, unless the user has named the metric and its tags.
+func doubtInfluxQL(l layout, o Options) []guess.Doubt {
+	if (o.Metric != "" && len(o.Tags) > 0) || l.records || len(l.header) < 3 || len(l.rows) == 0 {
+		return nil
+	}
+	isGrouped := slices.Equal(l.header[:3], []string{"name", "tags", "time"})
+	// Many other tables begin with name and time.
+	isPlain := slices.Equal(l.header[:2], []string{"name", "time"}) &&
+		len(l.rows[0]) > 1 && unixNanoseconds.MatchString(l.rows[0][1])
+	if !isGrouped && !isPlain {
+		return nil
+	}
+	return []guess.Doubt{doubt(nil, "this looks like a CSV of InfluxDB 1.x, whose series get other names and tags ",
+		"than an agent's new samples; to continue them, delete this import, and import the output of ",
+		"`influx_inspect export` instead (see \"Migrating from InfluxDB\" in the manual)")}
+}
