@@ -100,6 +100,7 @@ go version
 need mold mold # see the Makefile
 need curl curl # for the examples of the documentation
 need openssl openssl # for those, too
+need jq jq # for those, too
 need promtool prometheus # for the alerts in deploy
 need chromium chromium # for tests/console
 need qemu-aarch64 qemu-user # for arm64

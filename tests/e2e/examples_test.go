@@ -31,6 +31,8 @@ func TestExamples(t *testing.T) {
 	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
 	t.Run("SingleNode", typeSingleNode)
+	t.Run("Downsampling", typeDownsampling)
+	t.Run("OtherStores", typeOtherStores)
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
 	t.Run("Archive", typeArchive)
@@ -46,7 +48,7 @@ var typedDocuments = []string{
 	"docs/operations/cluster.md", "docs/operations/damage.md", "docs/operations/deploy.md",
 	"docs/operations/membership.md", "docs/operations/monitoring.md", "docs/operations/node.md",
 	"docs/operations/replication.md", "docs/operations/retention.md", "docs/operations/sizing.md",
-	"docs/operations/status.md", "docs/operations/upgrade.md", "docs/recipes.md",
+	"docs/operations/status.md", "docs/operations/upgrade.md", "docs/recipes.md", "docs/migration-other.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.

@@ -71,7 +71,8 @@ func typeOperation(t *testing.T) {
 	}
 	r.same = showsWords
 	r.follow(readOperation(t, "status"))
-	r.follow(readOperation(t, "retention"))
+	_, retention := cutSection(t, readOperation(t, "retention"), "Downsampling")
+	r.follow(retention)
 	r.follow(readOperation(t, "backup"))
 }
 
