@@ -20,8 +20,10 @@ type (
 		Name      string         `json:"name"`
 		Revision  uint64         `json:"revision"`
 		Imported  bool           `json:"imported,omitempty"`
+		Version   int            `json:"version,omitempty"`
 		Charts    []chartJSON    `json:"charts"`
 		Variables []variableJSON `json:"variables,omitempty"`
+		Omitted   []remarkJSON   `json:"omitted,omitempty"`
 	}
 	variableJSON struct {
 		Name  string `json:"name"`
@@ -55,19 +57,24 @@ type (
 )
 
 func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
-	j := dashboardJSON{Name: d.Name, Revision: d.Revision, Imported: d.Imported, Charts: []chartJSON{}}
+	j := dashboardJSON{
+		Name: d.Name, Revision: d.Revision, Imported: d.Imported, Version: d.Version, Charts: []chartJSON{},
+	}
 	for _, c := range d.Charts {
 		j.Charts = append(j.Charts, chartJSON(c))
 	}
 	for _, v := range d.Variables {
 		j.Variables = append(j.Variables, variableJSON(v))
 	}
+	for _, o := range d.Omitted {
+		j.Omitted = append(j.Omitted, remarkJSON(o))
+	}
 	return j
 }
 
-// dashboard is the inverse of dashboardJSONOf. Absent variables stay nil.
+// dashboard is the inverse of dashboardJSONOf. Absent variables and omitted panels stay nil.
 func (j dashboardJSON) dashboard() inbound.Dashboard {
-	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported}
+	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported, Version: j.Version}
 	for _, c := range j.Charts {
 		d.Charts = append(d.Charts, inbound.Chart(c))
 	}
@@ -75,6 +82,12 @@ func (j dashboardJSON) dashboard() inbound.Dashboard {
 		d.Variables = make([]inbound.Variable, len(j.Variables))
 		for i, v := range j.Variables {
 			d.Variables[i] = inbound.Variable(v)
+		}
+	}
+	if j.Omitted != nil {
+		d.Omitted = make([]inbound.OmittedPanel, len(j.Omitted))
+		for i, o := range j.Omitted {
+			d.Omitted[i] = inbound.OmittedPanel(o)
 		}
 	}
 	return d

@@ -1818,6 +1818,8 @@ paths:
                 revision: {type: integer, minimum: 0, description: Replace only this revision; 0 only creates a new dashboard}
                 name: {type: string, description: Ignored}
                 imported: {type: boolean, description: Required with the revision of an imported dashboard}
+                version: {type: integer, description: "The dashboard's version. Required with a revision to remove that version's settings from a chart."}
+                omitted: {$ref: "#/components/schemas/OmittedPanels"}
                 charts: {$ref: "#/components/schemas/Charts"}
                 variables: {$ref: "#/components/schemas/Variables"}
             example: {charts: [{title: Load, questions: metric=load&by=host}]}
@@ -2015,8 +2017,18 @@ components:
         name: {type: string}
         revision: {type: integer, description: Increases with each change}
         imported: {type: boolean, description: It came from Grafana}
+        version: {type: integer, description: "2 if it has settings that older releases lack"}
+        omitted: {$ref: "#/components/schemas/OmittedPanels"}
         charts: {$ref: "#/components/schemas/Charts"}
         variables: {$ref: "#/components/schemas/Variables"}
+    OmittedPanels:
+      type: array
+      description: The panels that an import could not convert. A change of one revision without this field keeps them.
+      maxItems: 1000
+      items:
+        type: object
+        additionalProperties: false
+        properties: {panel: {type: string}, reason: {type: string}}
     Variables:
       type: array
       description: A request without this field keeps the stored variables. A response omits it if there are none.
@@ -2029,7 +2041,7 @@ components:
           name: {type: string, pattern: "^[A-Za-z][A-Za-z0-9_]*$", maxLength: 64, description: Charts refer to it as $name}
           label: {type: string, maxLength: 256, description: The label whose values are offered}
           match: {type: string, maxLength: 2000, description: A series selector that limits the values; it may use earlier variables}
-          kind: {type: string, enum: [label_values, query_result, list, text], description: "Makes it behave as in Grafana, and enables the following fields. For query_result, match is an expression."}
+          kind: {type: string, enum: [label_values, query_result, series, list, text], description: "Makes it behave as in Grafana, and enables the following fields. For query_result, match is an expression."}
           title: {type: string}
           regex: {type: string, description: Filters the values or extracts a part of them}
           sort: {type: string, description: "text, caseless, number or natural; descending after a -"}

@@ -52,10 +52,7 @@ func (s *Service) Dashboard(ctx context.Context, name string) (inbound.Dashboard
 
 // SetDashboard implements inbound.Dashboards.
 func (s *Service) SetDashboard(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := validateCharts(d.Charts); err != nil {
-		return inbound.Dashboard{}, err
-	}
-	if err := validateVariables(d.Variables); err != nil {
+	if err := validate(d); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	replacesAll := d.Variables != nil && (d.Revision == 0 || d.Revision == inbound.AnyRevision)
@@ -65,27 +62,29 @@ func (s *Service) SetDashboard(ctx context.Context, d inbound.Dashboard) (inboun
 	return s.update(ctx, d)
 }
 
-// errOutdatedClient stops a console that was loaded from an older node, and drops the fields that it does not know.
-var errOutdatedClient = fault.Field("imported", "is missing in a change of an imported dashboard",
-	"true; in the console, reload the page from an upgraded node")
-
 // update changes the stored dashboard, and keeps its variables unless d has some. The write is conditional on the
 // revision that was read, so that it undoes no concurrent change of the variables. A caller that named no revision
 // expects no conflict: for it the write is retried until ctx ends.
 func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
 	keepsVariables := d.Variables == nil
+	keepsOmitted := d.Omitted == nil
 	unconditional := d.Revision == inbound.AnyRevision
 	for {
 		current, err := s.Dashboard(ctx, d.Name)
 		if err != nil && fault.KindOf(err) != fault.NotFound {
 			return inbound.Dashboard{}, err
 		}
-		if current.Imported && !d.Imported && !unconditional && d.Revision == current.Revision {
-			return inbound.Dashboard{}, errOutdatedClient
+		if !unconditional && d.Revision == current.Revision {
+			if err := checkClient(d, current); err != nil {
+				return inbound.Dashboard{}, err
+			}
 		}
 		d.Imported = d.Imported || current.Imported
 		if keepsVariables {
 			d.Variables = current.Variables
+		}
+		if keepsOmitted {
+			d.Omitted = current.Omitted
 		}
 		if unconditional {
 			d.Revision = current.Revision
@@ -99,6 +98,7 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
 	d.Imported = d.Imported || usesImportedFields(d)
+	d.Version = versionOf(d)
 	document, err := encode(d)
 	if err != nil {
 		return inbound.Dashboard{}, err

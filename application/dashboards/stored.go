@@ -3,8 +3,6 @@ package dashboards
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -12,11 +10,14 @@ import (
 
 // page is the stored form of a dashboard. Readers ignore unknown fields.
 type page struct {
-	Charts    []chart    `json:"charts"`
-	Variables []variable `json:"variables,omitempty"`
+	Charts    []chart        `json:"charts"`
+	Variables []variable     `json:"variables,omitempty"`
+	Omitted   []omittedPanel `json:"omitted,omitempty"`
 	// Imported holds an imported dashboard out of sight of older releases, which would draw it without its reducers and
 	// units, and save it without its rows. Charts then has the placeholders.
 	Imported *page `json:"imported,omitempty"`
+	// Version2 likewise hides a page from the releases before that version. It may contain Imported.
+	Version2 *page `json:"version2,omitempty"`
 }
 
 // placeholders are what older releases show of an imported dashboard. Every release rejects a chart without queries,
@@ -24,6 +25,16 @@ type page struct {
 var placeholders = []chart{
 	{Title: "This dashboard was imported from Grafana, and needs a newer release of RaftMetrics."},
 	{Title: "This node cannot show or edit it. It is still stored, and opens on an upgraded node."},
+}
+
+var version2Placeholders = []chart{
+	{Title: "This dashboard has newer settings, and needs a newer release of RaftMetrics."},
+	placeholders[1],
+}
+
+type omittedPanel struct {
+	Panel  string `json:"panel"`
+	Reason string `json:"reason"`
 }
 
 type variable struct {
@@ -65,8 +76,14 @@ func encode(d inbound.Dashboard) (outbound.Document, error) {
 	for _, v := range d.Variables {
 		content.Variables = append(content.Variables, variable(v))
 	}
+	for _, o := range d.Omitted {
+		content.Omitted = append(content.Omitted, omittedPanel(o))
+	}
 	if d.Imported {
 		content = &page{Charts: placeholders, Imported: content}
+	}
+	if d.Version > 0 {
+		content = &page{Charts: version2Placeholders, Version2: content}
 	}
 	encoded, err := json.Marshal(content)
 	if err != nil {
@@ -80,6 +97,9 @@ func decode(d outbound.Document) (inbound.Dashboard, error) {
 	if err := json.Unmarshal(d.Content, &content); err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("read dashboard %q: %w", d.Name, err)
 	}
+	if content.Version2 != nil {
+		content = *content.Version2
+	}
 	all := inbound.Dashboard{Name: d.Name, Revision: d.Revision, Imported: content.Imported != nil}
 	if all.Imported {
 		content = *content.Imported
@@ -91,18 +111,9 @@ func decode(d outbound.Document) (inbound.Dashboard, error) {
 	for _, v := range content.Variables {
 		all.Variables = append(all.Variables, inbound.Variable(v))
 	}
+	for _, o := range content.Omitted {
+		all.Omitted = append(all.Omitted, inbound.OmittedPanel(o))
+	}
+	all.Version = versionOf(all)
 	return all, nil
 }
-
-// usesImportedFields reports whether a dashboard has fields that older releases would drop.
-func usesImportedFields(d inbound.Dashboard) bool {
-	hasMore := func(c inbound.Chart) bool {
-		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || importedParameter.MatchString(c.Queries)
-	}
-	hasKind := func(v inbound.Variable) bool { return v.Kind != "" }
-	return slices.ContainsFunc(d.Charts, hasMore) || slices.ContainsFunc(d.Variables, hasKind)
-}
-
-// importedParameter matches a reducer, mappings or an imported unit, also in a further query, which is escaped twice.
-var importedParameter = regexp.MustCompile(
-	`(^|&|also=|%26)((reduce|mappings)(=|%3D)|unit(=|%3D)(\d|(si|suffix)[:%]))`)

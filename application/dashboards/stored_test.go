@@ -24,21 +24,8 @@ func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
 		"variable": {Charts: plain, Variables: []inbound.Variable{{Name: "v", Kind: "list", Values: []string{"a"}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, documents := newService(t)
-			document := outbound.Document{Content: []byte("{}")}
-			documents.Fence(gomock.Any()).AnyTimes()
-			documents.Get(kind, "").AnyTimes().
-				DoAndReturn(func(_, _ string) (outbound.Document, error) { return document, nil })
-			documents.Put(gomock.Any(), gomock.Any()).
-				DoAndReturn(func(_ context.Context, put outbound.Document) (outbound.Document, error) {
-					document = put
-					document.Revision = 7
-					return document, nil
-				})
-			if _, err := s.SetDashboard(t.Context(), d); err != nil {
-				t.Fatal(err)
-			}
-			d.Revision = 7
+			s, document := serviceWith(t, d)
+			d.Revision = 1
 			d.Imported = true
 			if got, err := s.Dashboard(t.Context(), ""); err != nil || !cmp.Equal(got, d) {
 				t.Errorf("Dashboard = %+v, %v, want %+v", got, err, d)
@@ -51,7 +38,7 @@ func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
 			if !cmp.Equal(released.Charts, make([]struct{ Questions string }, 2)) {
 				t.Errorf("an older release reads %+v, want two charts that it cannot save", released)
 			}
-			_, err := s.SetDashboard(t.Context(), inbound.Dashboard{Revision: 7, Variables: []inbound.Variable{}})
+			_, err := s.SetDashboard(t.Context(), inbound.Dashboard{Revision: 1, Variables: []inbound.Variable{}})
 			if fault.KindOf(err) != fault.Invalid {
 				t.Errorf("the edit of an older console: %v, want it rejected", err)
 			}

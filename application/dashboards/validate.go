@@ -1,6 +1,7 @@
 package dashboards
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,6 +11,18 @@ import (
 )
 
 var variableName = regexp.MustCompile(inbound.VariableNamePattern)
+
+func validate(d inbound.Dashboard) error {
+	if d.Version > inbound.DashboardVersion {
+		return fault.Field("version", fmt.Sprintf("is %d", d.Version),
+			fmt.Sprintf("at most %d; send the dashboard to an upgraded node", inbound.DashboardVersion))
+	}
+	if len(d.Omitted) > inbound.DashboardChartsMax {
+		return fault.Field("omitted", fmt.Sprintf("has %d panels", len(d.Omitted)),
+			fmt.Sprintf("at most %d", inbound.DashboardChartsMax))
+	}
+	return cmp.Or(validateCharts(d.Charts), validateVariables(d.Variables))
+}
 
 func validateCharts(charts []inbound.Chart) error {
 	if len(charts) > inbound.DashboardChartsMax {
@@ -36,7 +49,9 @@ func validateCharts(charts []inbound.Chart) error {
 	return nil
 }
 
-var kindsWithoutLabel = []inbound.VariableKind{inbound.VariableQueryResult, inbound.VariableList, inbound.VariableText}
+var kindsWithoutLabel = []inbound.VariableKind{
+	inbound.VariableQueryResult, inbound.VariableSeries, inbound.VariableList, inbound.VariableText,
+}
 
 func validateVariables(variables []inbound.Variable) error {
 	if len(variables) > inbound.DashboardVariablesMax {
@@ -54,7 +69,8 @@ func validateVariables(variables []inbound.Variable) error {
 		case seen[v.Name]:
 			return fault.Field(field+"name", fmt.Sprintf("repeats %q", v.Name), "a unique name")
 		case !needsLabel && !slices.Contains(kindsWithoutLabel, v.Kind):
-			return fault.Field(field+"kind", fmt.Sprintf("is %q", v.Kind), "label_values, query_result, list or text")
+			return fault.Field(field+"kind", fmt.Sprintf("is %q", v.Kind),
+				"label_values, query_result, series, list or text")
 		case (needsLabel && v.Label == "") || len(v.Label) > inbound.VariableLabelBytesMax:
 			return fault.Field(field+"label", "is missing or too long",
 				fmt.Sprintf("a label name, such as instance, of at most %d bytes", inbound.VariableLabelBytesMax))

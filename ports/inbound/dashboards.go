@@ -43,6 +43,7 @@ type VariableKind string
 const (
 	VariableLabelValues VariableKind = "label_values" // of Label, in the series that Match selects
 	VariableQueryResult VariableKind = "query_result" // a line for each series of the expression in Match
+	VariableSeries      VariableKind = "series"       // a line for each series that Match selects in the time range
 	VariableList        VariableKind = "list"         // Values
 	VariableText        VariableKind = "text"         // what the viewer types, at first Values[0]
 )
@@ -68,14 +69,26 @@ type Variable struct {
 	AutoMin   string // the least duration of that choice
 }
 
+// OmittedPanel is a panel that an import could not convert.
+type OmittedPanel struct {
+	Panel  string
+	Reason string
+}
+
+// DashboardVersion numbers the settings that this release knows. Dashboards with only the first ones have no version.
+const DashboardVersion = 2
+
 // Dashboard is a page of charts, in their order.
 type Dashboard struct {
 	Name     string
 	Revision uint64 // grows with each change
 	// Imported marks a dashboard from Grafana, whose charts consoles without the import would misread.
-	Imported  bool
+	Imported bool
+	// Version is what a client must know to edit all charts. In a change, it is what the client knows.
+	Version   int
 	Charts    []Chart
 	Variables []Variable
+	Omitted   []OmittedPanel
 }
 
 // Dashboards stores dashboards for the whole cluster.
@@ -87,7 +100,8 @@ type Dashboards interface {
 	Dashboard(ctx context.Context, name string) (Dashboard, error)
 	// SetDashboard adds a dashboard or replaces the charts of one that has this revision: 0 if there is none, or
 	// AnyRevision. Nil Variables keep the stored ones, and an empty slice removes them. It returns what is stored.
-	// A change of one revision of an imported dashboard must have Imported set.
+	// A change of one revision of an imported dashboard must have Imported set, and needs a Version to remove that
+	// version's settings from a chart. It keeps Omitted if that is nil.
 	// Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)
 	// RemoveDashboard removes a dashboard, or returns NotFound (document_unknown).

@@ -40,13 +40,13 @@ func TestUpgradeKeepsImportedDashboards(t *testing.T) {
 	var want string
 	with(nodetest.Binary(), func() {
 		do(http.StatusOK, http.MethodPost, "/dashboards?name=imported",
-			`{"panels":[{"type":"row","title":"Row"},{"type":"singlestat","targets":[{"expr":"up"}]}]}`)
+			`{"panels":[{"type":"row","title":"Row"},{"type":"gauge","targets":[{"expr":"up"}]}]}`)
 		want = do(http.StatusOK, http.MethodGet, "/dashboards", "")
 	})
 	with(*releaseFlag, func() {
 		got := do(http.StatusOK, http.MethodGet, "/dashboards", "")
 		if got == want {
-			return // this release has the import
+			return // this release has all of its settings
 		}
 		if !strings.Contains(got, "needs a newer release") {
 			t.Fatalf("the release lists %s, want a notice", got)

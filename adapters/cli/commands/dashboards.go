@@ -169,7 +169,7 @@ func runExportDashboard(ctx context.Context, s *session) error {
 	charts, _ := dashboard["charts"].([]any)
 	for _, chart := range charts {
 		if fields, _ := chart.(map[string]any); fields["questions"] == "" { // a placeholder for older releases
-			return errors.New("the server's release cannot read this imported dashboard; export it from a newer node")
+			return errors.New("the server's release cannot read this dashboard; export it from a newer node")
 		}
 	}
 	out := s.rawOutput()

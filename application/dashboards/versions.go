@@ -1,0 +1,66 @@
+package dashboards
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// usesImportedFields reports whether a dashboard has fields that older releases would drop.
+func usesImportedFields(d inbound.Dashboard) bool {
+	hasMore := func(c inbound.Chart) bool {
+		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || importedParameter.MatchString(c.Queries)
+	}
+	hasKind := func(v inbound.Variable) bool { return v.Kind != "" }
+	return slices.ContainsFunc(d.Charts, hasMore) || slices.ContainsFunc(d.Variables, hasKind)
+}
+
+// importedParameter matches a reducer, mappings or an imported unit, also in a further query, which is escaped twice.
+var importedParameter = regexp.MustCompile(
+	`(^|&|also=|%26)((reduce|mappings)(=|%3D)|unit(=|%3D)(\d|(si|suffix)[:%]))`)
+
+// version2Parameters are the parameters of charts and queries that older consoles drop when they edit a panel.
+var version2Parameters = []string{"bar", "columns", "decimals", "figures", "levels", "own_range", "ref"}
+
+// countVersion2 returns how many charts have one of version2Parameters.
+func countVersion2(charts []inbound.Chart) (count int) {
+	hasOne := func(query string) bool {
+		parameters, _ := url.ParseQuery(query) // skips what is malformed
+		return slices.ContainsFunc(version2Parameters, parameters.Has)
+	}
+	for _, c := range charts {
+		parameters, _ := url.ParseQuery(c.Queries)
+		if hasOne(c.Queries) || slices.ContainsFunc(parameters["also"], hasOne) {
+			count++
+		}
+	}
+	return count
+}
+
+// versionOf returns the version that the content of a dashboard needs, or 0.
+func versionOf(d inbound.Dashboard) int {
+	listsSeries := func(v inbound.Variable) bool { return v.Kind == inbound.VariableSeries }
+	if len(d.Omitted) > 0 || slices.ContainsFunc(d.Variables, listsSeries) || countVersion2(d.Charts) > 0 {
+		return inbound.DashboardVersion
+	}
+	return 0
+}
+
+// checkClient stops a console that was loaded from an older node, and drops the fields that it does not know. A client
+// without a version may still add, move and remove charts, and edit them if it keeps their parameters.
+func checkClient(change, current inbound.Dashboard) error {
+	const advice = "in the console, reload the page from an upgraded node"
+	if current.Imported && !change.Imported {
+		return fault.Field("imported", "is missing in a change of an imported dashboard", "true; "+advice)
+	}
+	isEdit := len(change.Charts) == len(current.Charts)
+	if change.Version < current.Version && isEdit && countVersion2(change.Charts) < countVersion2(current.Charts) {
+		return fault.Field("version", "is missing in a change that removes newer settings from a panel",
+			fmt.Sprintf("%d; %s", current.Version, advice))
+	}
+	return nil
+}
