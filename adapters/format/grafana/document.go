@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -115,6 +117,8 @@ func (v value) fields() map[string]any {
 	fields, _ := v.any.(map[string]any)
 	return fields
 }
+
+func (v value) keys() []string { return slices.Sorted(maps.Keys(v.fields())) }
 
 func (v value) exists() bool { return v.any != nil }
 func (v value) isTrue() bool { return v.text() == "true" }

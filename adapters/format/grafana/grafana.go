@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -53,16 +52,17 @@ func Convert(file []byte) (Result, error) {
 		Name: strings.TrimSpace(dashboard.get("title").text()), Imported: true, Variables: c.variables.ordered,
 	}}
 	for i, placed := range panels {
-		name := cmp.Or(titleOf(placed.panel), fmt.Sprintf("Panel %d", i+1))
 		chart, notes, err := c.convertPanel(placed)
 		if err != nil {
+			name := cmp.Or(titleOf(placed.panel), fmt.Sprintf("Panel %d", i+1))
 			result.Omitted = append(result.Omitted, Remark{Panel: name, Reason: err.Error()})
+			result.Dashboard.Omitted = append(result.Dashboard.Omitted,
+				inbound.OmittedPanel{Panel: name, Reason: truncate(err.Error(), inbound.ChartDescriptionBytesMax)})
 			continue
 		}
-		chart.Title = cmp.Or(chart.Title, name) // the console would show all of its expressions instead
 		result.Dashboard.Charts = append(result.Dashboard.Charts, chart)
 		for _, note := range notes {
-			result.Notes = append(result.Notes, Remark{Panel: name, Reason: note})
+			result.Notes = append(result.Notes, Remark{Panel: chart.Title, Reason: note})
 		}
 	}
 	if len(result.Dashboard.Charts) == 0 {
@@ -129,29 +129,4 @@ func titleOf(v value) string {
 
 func truncate(text string, bytesMax int) string {
 	return strings.ToValidUTF8(text[:min(len(text), bytesMax)], "")
-}
-
-var (
-	relativeTime  = regexp.MustCompile(`^now(-\d{1,5}[smhdwMy])?(/[dwMy])?$`)
-	plainDuration = regexp.MustCompile(`^[1-9]\d{0,6}[smhdw]$`)
-)
-
-// timeOf returns the chart parameters for the dashboard's time range. Fixed dates are those of the author's data, so
-// Grafana's default replaces them.
-func timeOf(dashboard value) url.Values {
-	from := dashboard.get("time", "from").text()
-	to := dashboard.get("time", "to").text()
-	time := url.Values{"span": {"6h"}}
-	if span := strings.TrimPrefix(from, "now-"); plainDuration.MatchString(span) && to == "now" {
-		if span == "24h" {
-			span = "1d" // as the console's preset
-		}
-		time.Set("span", span)
-	} else if relativeTime.MatchString(from) && relativeTime.MatchString(to) {
-		time = url.Values{"from": {from}, "to": {to}}
-	}
-	if refresh := dashboard.get("refresh").text(); plainDuration.MatchString(refresh) {
-		time.Set("refresh", refresh)
-	}
-	return time
 }

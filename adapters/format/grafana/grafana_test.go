@@ -126,6 +126,7 @@ func TestVariables(t *testing.T) {
 			"multi":true,"includeAll":true,"allValue":"\\\\w+","current":{"value":["$__all"]},"sort":2},
 		{"name":"job","type":"query","query":"label_values(job)","allValue":"unused","hide":2},
 		{"name":"top","type":"query","query":"query_result(topk(1, up))","regex":"/i=\"(.*)\"/"},
+		{"name":"pod","type":"query","query":" up{job=~\"${job}-([0-9]{2})\"}","regex":"/pod=\"(\\w+)/"},
 		{"name":"size","type":"custom","query":"Small : 1, a\\,b,h:80","current":{"value":"h:80"}},
 		{"name":"step","type":"interval","query":"1m,1h","auto":true,"current":{"value":"$__auto_interval_step"}},
 		{"name":"port","type":"constant","query":"${VAR_PORT}"},
@@ -141,6 +142,7 @@ func TestVariables(t *testing.T) {
 			Multiple: true, HasAll: true, AllValue: `\w+`, Default: []string{"$__all"}, Sort: "-text",
 		},
 		{Name: "top", Kind: "query_result", Match: "topk(1, up)", Regex: `/i="(.*)"/`},
+		{Name: "pod", Kind: "series", Match: `up{job=~"${job}-([0-9]{2})"}`, Regex: `/pod="(\w+)/`},
 		{
 			Name: "size", Kind: "list", Values: []string{"1", "a,b", "h:80"}, Texts: []string{"Small", "a,b", "h:80"},
 			Default: []string{"h:80"},

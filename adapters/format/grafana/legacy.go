@@ -15,6 +15,7 @@ func (p *panel) graph() error {
 	}
 	defaults := p.graphAxis(0)
 	defaults["custom.stacking"] = p.graphStacking(p.get("stack"))
+	defaults["decimals"] = p.get("decimals")
 	if p.get("bars").isTrue() {
 		defaults["custom.drawStyle"] = value{"bars"}
 	}
@@ -43,6 +44,7 @@ func (p *panel) graph() error {
 	} else if p.get("thresholds").at(0).exists() {
 		p.note(thresholdsDiffer)
 	}
+	p.setFigures(p.graphCalculations())
 	return p.setLines()
 }
 
@@ -103,8 +105,12 @@ func (p *panel) singleStat() error {
 	if p.get("mappingType").text() == "2" {
 		mappings = p.get("rangeMaps")
 	}
-	if err := p.applyFields(map[string]value{"unit": p.get("format"), "mappings": mappings}, nil); err != nil {
+	field := map[string]value{"unit": p.get("format"), "decimals": p.get("decimals"), "mappings": mappings}
+	if err := p.applyFields(field, nil); err != nil {
 		return err
+	}
+	if gauge := p.get("gauge"); gauge.get("show").isTrue() {
+		p.setGauge(map[string]value{"min": gauge.get("minValue"), "max": gauge.get("maxValue")})
 	}
 	if p.get("colorValue").isTrue() || p.get("colorBackground").isTrue() || p.get("gauge", "show").isTrue() {
 		steps := []step{{from: math.Inf(-1), level: levelOf(p.get("colors").at(0).text())}}

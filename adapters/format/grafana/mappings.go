@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -47,7 +46,7 @@ func mappingsOf(list value) (all []mapping, err error) {
 		options := m.get("options")
 		switch kind := m.get("type").text(); {
 		case kind == "value":
-			for _, key := range slices.Sorted(maps.Keys(options.fields())) {
+			for _, key := range options.keys() {
 				add(value{key}, value{key}, options.get(key))
 			}
 		case kind == "range":

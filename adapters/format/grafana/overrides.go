@@ -17,8 +17,8 @@ type override struct {
 	properties map[string]value
 }
 
-// readFields gives each query the options of the panel's fieldConfig, which Grafana 6 had among the panel's options.
-func (p *panel) readFields() error {
+// fieldConfig returns the default options of series, and the overrides. Grafana 6 had both among the panel's options.
+func (p *panel) fieldConfig() (map[string]value, []override) {
 	config := p.get("fieldConfig").or(p.get("options", "fieldOptions"))
 	defaults := map[string]value{}
 	for id, option := range config.get("defaults").fields() {
@@ -27,7 +27,7 @@ func (p *panel) readFields() error {
 	for id, option := range config.get("defaults", "custom").fields() {
 		defaults["custom."+id] = value{option}
 	}
-	return p.applyFields(defaults, overridesOf(config))
+	return defaults, overridesOf(config)
 }
 
 func overridesOf(config value) (overrides []override) {
@@ -113,7 +113,7 @@ func (p *panel) match(o override) (matched, undecided []*query) {
 		case "byType":
 			does = argument == "number"
 		case "byName":
-			does = slices.Contains(names, argument)
+			does = slices.Contains(names, argument) || slices.Contains(q.formerNames, argument)
 			may = mayBeNamed(names[0], argument) || (q.isTable() && o.properties["mappings"].at(0).exists())
 		case "byNames":
 			may = strings.Contains(names[0], unknownText)

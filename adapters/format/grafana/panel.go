@@ -1,10 +1,12 @@
 package grafana
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -30,11 +32,12 @@ type panel struct {
 
 // query is one query of a panel, with the options that apply to its series.
 type query struct {
-	target     value
-	expression string
-	legend     string
-	field      map[string]value // by the IDs that overrides use, such as custom.stacking
-	parameters url.Values
+	target      value
+	expression  string
+	legend      string
+	formerNames []string         // of its column, which overrides may use
+	field       map[string]value // by the IDs that overrides use, such as custom.stacking
+	parameters  url.Values
 }
 
 func (q *query) isInstant() bool {
@@ -47,8 +50,10 @@ var panelTypes = map[string]func(*panel) error{
 	"timeseries":               (*panel).timeSeries,
 	"graph":                    (*panel).graph,
 	"stat":                     (*panel).stat,
-	"gauge":                    (*panel).stat,
-	"bargauge":                 (*panel).stat,
+	"gauge":                    (*panel).gauge,
+	"bargauge":                 (*panel).gauge,
+	"piechart":                 (*panel).pie,
+	"grafana-piechart-panel":   (*panel).pluginPie,
 	"singlestat":               (*panel).singleStat,
 	"grafana-singlestat-panel": (*panel).singleStat,
 	"table":                    (*panel).table,
@@ -67,13 +72,13 @@ func (c *converter) convertPanel(placed placedPanel) (inbound.Chart, []string, e
 	if !isKnown {
 		return inbound.Chart{}, nil, unsupported("the panel type %q", p.get("type").text())
 	}
-	for _, step := range []func(*panel) error{c.readQueries, (*panel).checkTime, (*panel).transform, convert} {
+	for _, step := range []func(*panel) error{c.readQueries, (*panel).setTime, (*panel).checkTransformations, convert} {
 		if err := step(p); err != nil {
 			return inbound.Chart{}, nil, err
 		}
 	}
 	chart := inbound.Chart{
-		Title:        titleOf(p.value),
+		Title:        cmp.Or(titleOf(p.value), p.subject()),
 		Queries:      p.encode(),
 		Description:  truncate(strings.TrimSpace(p.get("description").text()), inbound.ChartDescriptionBytesMax),
 		Repeat:       c.variables.converted[p.get("repeat").text()].Name,
@@ -89,12 +94,30 @@ func (c *converter) convertPanel(placed placedPanel) (inbound.Chart, []string, e
 	return chart, p.notes, nil
 }
 
-func (p *panel) checkTime() error {
-	switch {
-	case p.get("timeShift").text() != "" || p.get("timeCompare").text() != "":
-		return unsupported("a time shift")
-	case p.get("timeFrom").text() != "":
-		return unsupported("a time range of its own")
+var selectedMetric = regexp.MustCompile(`([a-zA-Z_][\w:]*)[{\[]`)
+
+// subject names a panel without a title, for which the console would show all of its expressions.
+func (p *panel) subject() string {
+	const bytesMax = 80
+	q := p.queries[0]
+	subject := q.expression
+	if len(p.queries) == 1 && q.legend != "" && !strings.Contains(q.legend, "{{") {
+		subject = q.legend
+	} else if found := selectedMetric.FindStringSubmatch(q.expression); found != nil {
+		subject = found[1]
+	}
+	return truncate(subject, bytesMax)
+}
+
+// transformations returns those that are enabled.
+func (p *panel) transformations() []value {
+	return slices.DeleteFunc(p.get("transformations").items(), func(t value) bool { return t.get("disabled").isTrue() })
+}
+
+// checkTransformations rejects them outside of tables.
+func (p *panel) checkTransformations() error {
+	if all := p.transformations(); len(all) > 0 && p.get("type").text() != "table" {
+		return unsupported("the transformation %q", all[0].get("id").text())
 	}
 	return nil
 }

@@ -15,19 +15,50 @@ var reducers = map[string]string{
 }
 
 func (p *panel) stat() error {
-	if err := p.readFields(); err != nil {
+	if err := p.applyFields(p.fieldConfig()); err != nil {
 		return err
 	}
 	options := p.get("options")
-	reduce := options.get("reduceOptions").or(options.get("fieldOptions"))
-	reducer := cmp.Or(strings.Join(reduce.get("calcs").texts(), ", "), "lastNotNull")
+	setIfAny(p.parameters, "text",
+		map[string]string{"name": "name", "value_and_name": "both"}[options.get("textMode").text()])
+	reducer, fields := p.reduction()
+	if err := p.setStat(reducer, fields); err != nil {
+		return err
+	}
+	isColored := options.get("colorMode").text() != "none" && selectsValues(fields)
+	p.setThresholds(func(q *query) bool { return isColored && q.isColoredByValue() })
+	return nil
+}
+
+// reduction returns the calculation of a stat, gauge or pie chart, and the fields that it applies to.
+func (p *panel) reduction() (reducer, fields string) {
+	reduce := p.get("options", "reduceOptions").or(p.get("options", "fieldOptions"))
+	reducer = cmp.Or(strings.Join(reduce.get("calcs").texts(), ", "), "lastNotNull")
 	if reduce.get("values").isTrue() {
 		reducer = allValues
 	}
-	p.setThresholds(func(q *query) bool { return options.get("colorMode").text() != "none" && q.isColoredByValue() })
-	setIfAny(p.parameters, "text",
-		map[string]string{"name": "name", "value_and_name": "both"}[options.get("textMode").text()])
-	return p.setStat(reducer, reduce.get("fields").text())
+	return reducer, reduce.get("fields").text()
+}
+
+func (p *panel) gauge() error {
+	if err := p.stat(); err != nil {
+		return err
+	}
+	_, hasOneScale := p.agreed(func(q *query) string { return q.field["min"].text() + " " + q.field["max"].text() })
+	if hasOneScale {
+		p.setGauge(p.queries[0].field)
+	}
+	return nil
+}
+
+// setGauge gives the values a bar from the option min to the option max.
+func (p *panel) setGauge(field map[string]value) {
+	p.parameters.Set("bar", "gauge")
+	for _, end := range []string{"min", "max"} {
+		if n, ok := field[end].number(); ok {
+			p.parameters.Set(end, formatNumber(n))
+		}
+	}
 }
 
 // allValues stands for a stat without a calculation.
@@ -36,12 +67,16 @@ const allValues = "all values"
 // oneField matches a selection of one column, which is a label unless it is Value or Time.
 var oneField = regexp.MustCompile(`^(?:/\^(\w+)\$/|(\w+))$`)
 
+func selectsValues(fields string) bool {
+	return fields == "" || oneField.ReplaceAllString(fields, "$1$2") == "Value"
+}
+
 // setStat converts the options of a stat that reduces the selected fields, or all numeric ones.
 func (p *panel) setStat(reducer, fields string) error {
 	p.parameters.Set("view", "stat")
 	label := oneField.ReplaceAllString(fields, "$1$2")
 	for _, q := range p.queries {
-		if fields != "" && label != "Value" {
+		if !selectsValues(fields) {
 			if !q.isTable() || !oneField.MatchString(fields) || label == "Time" {
 				return unsupported("the selection of fields %q", fields)
 			}

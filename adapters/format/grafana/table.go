@@ -2,6 +2,9 @@ package grafana
 
 import (
 	"cmp"
+	"errors"
+	"maps"
+	"math"
 	"slices"
 )
 
@@ -9,14 +12,18 @@ func (p *panel) table() error {
 	if p.get("styles").exists() && !p.get("options").exists() {
 		return unsupported("the table of Grafana 6")
 	}
-	if err := p.readFields(); err != nil {
+	t := newTable(p)
+	for _, transformation := range p.transformations() {
+		if err := t.transform(transformation.get("id").text(), transformation.get("options")); err != nil {
+			return err
+		}
+	}
+	if err := t.applyOverrides(); err != nil {
 		return err
 	}
+	t.sortBy(p.get("options", "sortBy").at(0))
 	p.parameters.Set("view", "table")
-	p.setThresholds(func(q *query) bool {
-		cells := q.field["custom.cellOptions"].get("type").or(q.field["custom.displayMode"])
-		return cmp.Or(cells.text(), "auto") != "auto" && q.isColoredByValue()
-	})
+	p.setThresholds(func(q *query) bool { return hasColoredCells(q.field) && q.isColoredByValue() })
 	for _, q := range p.queries {
 		if !q.isInstant() {
 			return unsupported("a table of a range query")
@@ -28,7 +35,16 @@ func (p *panel) table() error {
 			return err
 		}
 	}
-	return nil
+	return t.setColumns()
+}
+
+func hasColoredCells(field map[string]value) bool {
+	cells := field["custom.cellOptions"].get("type").or(field["custom.displayMode"])
+	return cmp.Or(cells.text(), "auto") != "auto"
+}
+
+func isHiddenColumn(field map[string]value) bool {
+	return field["custom.hidden"].or(field["custom.hideFrom.viz"]).isTrue()
 }
 
 // columnOf returns Grafana's name for the values of a query in the format table.
@@ -39,30 +55,111 @@ func (p *panel) columnOf(q *query) string {
 	return "Value #" + q.target.get("refId").text()
 }
 
-// transform accepts the transformations that only arrange a table. The console's table shows all columns, and
-// lets the reader sort them.
-func (p *panel) transform() error {
-	for _, t := range p.get("transformations").items() {
-		if t.get("disabled").isTrue() {
-			continue
+// transform carries out the transformations that only arrange a table.
+func (t *table) transform(id string, options value) error {
+	switch {
+	case id == "merge":
+		t.panel.parameters.Set("merge", "1")
+		for _, c := range t.columns {
+			c.Unmerged = c.Hidden && c.query == nil
 		}
-		id := t.get("id").text()
-		arranges := slices.Contains([]string{"merge", "organize", "sortBy"}, id)
-		if !arranges || p.get("type").text() != "table" {
-			return unsupported("the transformation %q", id)
-		}
-		if id == "merge" {
-			p.parameters.Set("merge", "1")
-		}
-		for _, q := range p.queries {
-			renamed := t.get("options", "renameByName", cmp.Or(q.legend, p.columnOf(q)))
-			q.legend = cmp.Or(renamed.text(), q.legend)
-		}
-		for _, excluded := range t.get("options", "excludeByName").fields() {
-			if (value{excluded}).isTrue() {
-				p.note("the table also shows the columns that Grafana hides")
-			}
-		}
+	case id == "organize":
+		t.organize(options)
+	case id == "sortBy":
+		t.sortBy(options.get("sort").at(0))
+	case id == "filterFieldsByName" && t.hasLabelColumns && !options.get("byVariable").isTrue():
+		include, includeErr := selectionOf(options.get("include"))
+		exclude, excludeErr := selectionOf(options.get("exclude"))
+		t.include(include)
+		t.exclude(exclude)
+		return cmp.Or(includeErr, excludeErr)
+	default:
+		return unsupported("the transformation %q", id)
 	}
 	return nil
+}
+
+// organize filters, orders and renames columns, in that order.
+func (t *table) organize(options value) {
+	checked := func(option string) selection {
+		isUnchecked := func(name string) bool { return !options.get(option, name).isTrue() }
+		return selection{names: slices.DeleteFunc(options.get(option).keys(), isUnchecked)}
+	}
+	t.include(checked("includeByName"))
+	t.exclude(checked("excludeByName"))
+
+	t.addLabels(options.get("indexByName").keys()...)
+	position := func(c *column) float64 {
+		if index, ok := options.get("indexByName", c.displayName()).number(); ok {
+			return index
+		}
+		return math.Inf(1)
+	}
+	slices.SortStableFunc(t.columns, func(a, b *column) int { return cmp.Compare(position(a), position(b)) })
+
+	t.addLabels(options.get("renameByName").keys()...)
+	for _, c := range t.columns {
+		c.rename(options.get("renameByName", c.displayName()).text())
+	}
+}
+
+// sortBy takes the order of a transformation, or that of the panel's options.
+func (t *table) sortBy(order value) {
+	name := order.get("field").or(order.get("displayName")).text()
+	t.addLabels(name)
+	i := slices.IndexFunc(t.columns, func(c *column) bool { return c != t.rest && c.displayName() == name })
+	if i < 0 {
+		return
+	}
+	for _, c := range t.columns {
+		c.Sort = ""
+	}
+	t.columns[i].Sort = "ascending"
+	if order.get("desc").isTrue() {
+		t.columns[i].Sort = "descending"
+	}
+}
+
+// applyOverrides gives the queries and the labels their options, which Grafana applies after the transformations.
+func (t *table) applyOverrides() error {
+	defaults, overrides := t.panel.fieldConfig()
+	var ofQueries []override
+	ofLabels := map[*column]map[string]value{}
+	for _, o := range overrides {
+		c := t.namedBy(o)
+		if c != nil {
+			c.rename(o.properties["displayName"].text()) // later overrides may use this name
+		}
+		if c == nil || c.query != nil {
+			ofQueries = append(ofQueries, o)
+			continue
+		}
+		if ofLabels[c] == nil {
+			ofLabels[c] = maps.Clone(defaults)
+		}
+		maps.Copy(ofLabels[c], o.properties)
+	}
+	if err := t.panel.applyFields(defaults, ofQueries); err != nil {
+		return err
+	}
+	for _, c := range t.columns {
+		if c.query != nil {
+			c.Hidden = c.Hidden || isHiddenColumn(c.query.field)
+		} else if err := c.setLabelOptions(ofLabels[c]); err != nil {
+			return err
+		}
+	}
+	if !slices.ContainsFunc(t.columns, func(c *column) bool { return !c.Hidden }) {
+		return errors.New("it hides all of its columns")
+	}
+	return nil
+}
+
+// namedBy returns the column that an override selects by its name, or nil.
+func (t *table) namedBy(o override) *column {
+	if o.matcher != "byName" || !t.hasLabelColumns {
+		return nil
+	}
+	t.addLabels(o.argument.text())
+	return t.named(o.argument.text())
 }

@@ -84,9 +84,10 @@ func encodeSteps(steps []step) string {
 const thresholdsDiffer = "its thresholds are dropped, because they differ between queries"
 
 // setThresholds converts the thresholds of the queries that display them. Nearly every panel has Grafana's default,
-// red from 80, without displaying it.
+// red from 80, without displaying it. Those of a chart apply to its first unit, so the queries of a stat or table get
+// their own unless they agree in both.
 func (p *panel) setThresholds(isDisplayed func(*query) bool) {
-	thresholds, agree := p.agreed(func(q *query) string {
+	thresholdsOf := func(q *query) string {
 		if !isDisplayed(q) {
 			return ""
 		}
@@ -96,11 +97,19 @@ func (p *panel) setThresholds(isDisplayed func(*query) bool) {
 			return ""
 		}
 		return encodeSteps(steps)
-	})
-	if !agree {
+	}
+	thresholds, agree := p.agreed(thresholdsOf)
+	_, hasOneUnit := p.agreed(func(q *query) string { return q.field["unit"].text() })
+	switch {
+	case p.parameters.Has("view") && !(agree && hasOneUnit):
+		for _, q := range p.queries {
+			setIfAny(q.parameters, "levels", thresholdsOf(q))
+		}
+	case agree:
+		setIfAny(p.parameters, "thresholds", thresholds)
+	default:
 		p.note(thresholdsDiffer)
 	}
-	setIfAny(p.parameters, "thresholds", thresholds)
 }
 
 func (q *query) isColoredByValue() bool {

@@ -7,12 +7,13 @@ import (
 )
 
 func (p *panel) timeSeries() error {
-	if err := p.readFields(); err != nil {
+	if err := p.applyFields(p.fieldConfig()); err != nil {
 		return err
 	}
 	p.setThresholds(func(q *query) bool {
 		return cmp.Or(q.field["custom.thresholdsStyle"].get("mode").text(), "off") != "off"
 	})
+	p.setFigures(p.legendCalculations())
 	return p.setLines()
 }
 
@@ -74,13 +75,14 @@ func (p *panel) setAxis() {
 
 func (q *query) isMirrored() bool { return q.field["custom.transform"].text() == "negative-Y" }
 
+func isHiddenSeries(field map[string]value) bool { return field["custom.hideFrom"].get("viz").isTrue() }
+
 // stack returns the group in which a query's series are stacked, or "". Grafana's migration of a graph turns an
 // unstacked series into the group false.
 func (q *query) stack() string {
 	stacking := q.field["custom.stacking"]
 	group := cmp.Or(stacking.get("group").text(), "A")
-	isHidden := q.field["custom.hideFrom"].get("viz").isTrue()
-	if cmp.Or(stacking.get("mode").text(), "none") == "none" || group == "false" || isHidden {
+	if cmp.Or(stacking.get("mode").text(), "none") == "none" || group == "false" || isHiddenSeries(q.field) {
 		return ""
 	}
 	return group

@@ -2,6 +2,7 @@ package grafana
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -63,8 +64,15 @@ func unitOf(name string) (string, error) {
 	return "", unsupported("the unit %q", name)
 }
 
-// setUnit converts the unit of a query, and returns its value mappings, which include those of a boolean unit.
+// decimalsMax is that of Grafana's editor.
+const decimalsMax = 15
+
+// setUnit converts the unit and the decimals of a query. It returns its value mappings, which include those of a
+// boolean unit.
 func (q *query) setUnit() ([]mapping, error) {
+	if decimals, ok := q.field["decimals"].number(); ok && decimals >= 0 {
+		q.parameters.Set("decimals", strconv.Itoa(int(min(decimals, decimalsMax))))
+	}
 	mappings, err := mappingsOf(q.field["mappings"])
 	if err != nil {
 		return nil, err

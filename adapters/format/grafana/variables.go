@@ -140,6 +140,8 @@ func convertVariable(v, inputs value, sources dataSources) (inbound.Variable, er
 var (
 	labelValues = regexp.MustCompile(`(?s)^\s*label_values\s*\((?:(.*),)?\s*([\w.${}]+)\s*\)\s*$`)
 	queryResult = regexp.MustCompile(`(?s)^\s*query_result\s*\((.+)\)\s*$`)
+	// bareSelector allows variables in the metric's name, and any text in the strings of the matchers.
+	bareSelector = regexp.MustCompile(`^(?:[\w:$]|\$\{\w+\})*\s*(?:\{(?:[^{}"']|"(?:[^"\\]|\\.)*"|'[^']*')*\})?$`)
 
 	// sortOrders are named by Grafana's numbers for them.
 	sortOrders = map[string]string{
@@ -163,6 +165,11 @@ func setQuery(converted *inbound.Variable, v value, query string) error {
 	if found := queryResult.FindStringSubmatch(query); found != nil {
 		converted.Kind = inbound.VariableQueryResult
 		converted.Match = found[1]
+		return nil
+	}
+	if selector := strings.TrimSpace(query); selector != "" && bareSelector.MatchString(selector) {
+		converted.Kind = inbound.VariableSeries
+		converted.Match = selector
 		return nil
 	}
 	return unsupported("the query %q", query)
