@@ -18,8 +18,15 @@ interface Query {
   reduce: string;
   /** The minimum step of an imported panel. */
   step: string;
-  /** "1" scales a stack to 100 %. */
+  /** "1" scales a stack to 100 %, and gives a ranking the shares of its total. */
   shares: string;
+  decimals: string;
+  /** "1" keeps the query out of a stack. */
+  unstacked: string;
+  /** Of a stat: "gauge", "ranking" or "". */
+  bar: string;
+  /** What a stat shows: "name", "both", or "" for the value. */
+  text: string;
   span: string;
   from: string;
   to: string;
@@ -80,6 +87,20 @@ interface RangeSeries {
   values?: [number, string][];
 }
 
+/** A value of a stat or table. */
+interface InstantRow {
+  name: string;
+  /** A number, a string or a native histogram. */
+  value: unknown;
+  unit: string;
+  decimals?: number;
+  /** What a mapping shows instead of the value. */
+  text?: string;
+  level?: string;
+  /** The time of the value, if its series has ended. */
+  asOf?: number;
+}
+
 /** A row of an SQL result. */
 type Row = Record<string, unknown>;
 
@@ -99,7 +120,7 @@ interface Variable {
   name: string;
   label: string;
   match: string;
-  kind?: "label_values" | "query_result" | "list" | "text";
+  kind?: "label_values" | "query_result" | "series" | "list" | "text";
   title?: string;
   regex?: string;
   sort?: string;

@@ -4,15 +4,30 @@ import { shownAt, writer } from "./zone.js";
 
 const prefixes = [[1e15, "P"], [1e12, "T"], [1e9, "G"], [1e6, "M"], [1e3, "k"], [1, ""], [1e-3, "m"], [1e-6, "µ"], [1e-9, "n"], [1e-12, "p"]];
 
-// number shortens a value to about digits significant digits: 5.13G, 75.5, 0.00123, 200µ, 8.4e18.
+// grouped puts commas between the thousands of a number.
+export const grouped = (text) => String(text).replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ","));
+
+// withDecimals writes 1,234.50. It drops the sign of what is rounded to 0.
+export const withDecimals = (value, decimals) => grouped(value.toFixed(decimals).replace(/^-(?=[0.]+$)/, ""));
+
+/** @typedef {number | { decimals: number }} Digits how many are significant, or how many follow the point */
+
+const withDigits = (value, digits) =>
+  (typeof digits === "number" ? grouped(round(value, digits)) : withDecimals(value, digits.decimals));
+
+/**
+ * number shortens a value: 5.13G, 1,250, 75.5, 0.00123, 200µ, 8.4e18.
+ * @param {Digits} digits
+ */
 export function number(value, digits = 4) {
   if (value === null || value === undefined) return "–";
-  const rounded = round(value, digits);
+  const isFixed = typeof digits !== "number";
+  const rounded = isFixed ? value : round(value, digits);
   const size = Math.abs(rounded);
-  if (size === 0 || (size >= 1e-3 && size < 10_000)) return String(rounded);
-  if (size >= 1e18 || size < 1e-12) return rounded.toExponential().replace("+", "");
+  if (size === 0 || ((isFixed || size >= 1e-3) && size < 10_000)) return withDigits(rounded, digits);
+  if (size >= 1e18 || size < 1e-12) return rounded.toExponential(digits.decimals).replace("+", "");
   const [unit, letter] = prefixes.find(([least]) => size >= least * 0.999999);
-  return `${round(rounded / unit, digits)}${letter}`;
+  return `${withDigits(rounded / unit, digits)}${letter}`;
 }
 
 const round = (value, digits) => Number(value.toPrecision(digits));
@@ -30,7 +45,7 @@ export function bytes(size, digits = 3) {
   if (size === null || size === undefined) return "–";
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
   const power = Math.abs(size) < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(Math.abs(size)) / 10));
-  return `${round(size / 1024 ** power, digits)} ${units[power]}`;
+  return `${withDigits(size / 1024 ** power, digits)} ${units[power]}`;
 }
 
 export const units = { s: 1e3, m: 60e3, h: 3600e3, d: 86400e3, w: 7 * 86400e3 };

@@ -1,6 +1,6 @@
 // The units of values: as chosen, or by the suffixes of metrics' names, such as _seconds and _bytes.
 
-import { bytes, moment, number } from "./format.js";
+import { bytes, grouped, moment, number, withDecimals } from "./format.js";
 
 const day = 86400;
 const timeSteps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200]
@@ -44,14 +44,19 @@ export function withUnit(value, unit, digits = 4) {
   return (writerOf(unit) ?? number)(value, digits);
 }
 
-// inTable is like withUnit, but a number without a unit may be money: it keeps its whole part and at least two
-// decimals, and all of them if it has no more than four.
+/**
+ * inTable is like withUnit, but a number without a unit, or with a mere suffix, may be money: it keeps its whole part
+ * and at least two decimals, and all of them if it has no more than four.
+ * @param {import("./format.js").Digits} digits
+ */
 export function inTable(value, unit, digits = 4) {
   const size = Math.abs(value);
+  if (unit?.startsWith("suffix:") && size >= 1) return inTable(value, "number", digits) + unit.replace("suffix:", " ");
   const isPlain = (writerOf(unit) ?? number) === number;
   if (!isPlain || !(size >= 1 && size <= Number.MAX_SAFE_INTEGER)) return withUnit(value, unit, digits);
+  if (typeof digits !== "number") return withDecimals(value, digits.decimals);
   const isShort = size < 1e10 && Number(value.toPrecision(15)) === Number(value.toFixed(4));
-  return String(Number(value.toFixed(isShort ? 4 : Math.max(2, digits - 1 - Math.floor(Math.log10(size))))));
+  return grouped(Number(value.toFixed(isShort ? 4 : Math.max(2, digits - 1 - Math.floor(Math.log10(size))))));
 }
 
 const spans = [[day, "d"], [3600, "h"], [60, "min"], [1, "s"], [1e-3, "ms"], [1e-6, "µs"], [1e-9, "ns"]];

@@ -5,7 +5,7 @@ import { inTable } from "../base/unit.js";
 import { valueNear } from "../query/lines.js";
 import { announce, el } from "../widgets/dom.js";
 import { signOf, totalOf } from "./layout.js";
-import { lineMark, lineStyle, palette, slotsOf } from "./palette.js";
+import { lineMark, lineStyle, neutralSlot, palette, slotsOf } from "./palette.js";
 import { Plot, fillDot, stroke } from "./plot.js";
 
 export const noLines = { times: [], lines: [] };
@@ -57,6 +57,7 @@ export class Chart {
 
   // write writes a value of a line, a little more exactly than its axis does.
   write(line, value) {
+    if (line.decimals !== undefined) return inTable(value, line.unit, { decimals: line.decimals });
     return inTable(value, line.unit, Math.max(4, (this.plot?.axis(line).digits ?? 0) + 1));
   }
 
@@ -79,7 +80,8 @@ export class Chart {
     this.cursor = cursor < 0 ? null : cursor;
     this.data = data;
     this.span = { from, to, ...drawing, ...axisEnds(min, max) };
-    this.styles = slotsOf(data.lines.map((line) => line.key), this.slots);
+    this.styles = slotsOf(data.lines.map((line) => line.key), this.slots)
+      .map((slot, i) => (data.lines[i].isOthers ? neutralSlot : slot));
     this.emphasised = null;
     this.base.classList.remove("pale");
     this.root.setAttribute("aria-label", label);

@@ -7,14 +7,17 @@ import { valueNear } from "../query/lines.js";
 import { areasOf, barsOf, calendarWindows } from "./shapes.js";
 
 /**
- * @typedef {import("./shapes.js").Line & { name: string, mirrored?: boolean, unstacked?: boolean }} Line
+ * @typedef {import("./shapes.js").Line &
+ *   { name: string, mirrored?: boolean, unstacked?: boolean, isOthers?: boolean }} Line
  * @typedef {import("./shapes.js").Piece} Piece
  */
 
 const collator = new Intl.Collator("en", { numeric: true });
 
 /** @type {(a: Line, b: Line) => number} an order that no refresh changes */
-const stackOrder = (a, b) => (a.query ?? 0) - (b.query ?? 0) || collator.compare(a.name, b.name);
+const stackOrder = (a, b) =>
+  (a.query ?? 0) - (b.query ?? 0) || Number(a.isOthers ?? 0) - Number(b.isOthers ?? 0) ||
+  collator.compare(a.name, b.name);
 
 /** @param {number} time */
 const covering = (time) => (/** @type {Piece | null} */ bar) => bar !== null && bar.start <= time && time < bar.end;

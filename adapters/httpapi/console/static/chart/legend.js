@@ -3,10 +3,13 @@
 import { moment } from "../base/format.js";
 import { inTable } from "../base/unit.js";
 import { el, keepFocus } from "../widgets/dom.js";
+import { figureTitles, figuresOf, summary } from "./figures.js";
 import { lineMark } from "./palette.js";
+import { valueText } from "./values.js";
 
 const rowsAtFirst = 200;
 const namesAtOnce = 6;
+const rowsAtOnce = 4; // of figures
 const rowMost = 38; // characters of a name and its values that fit in one row on a phone
 const columns = { name: "Series", min: "Lowest", max: "Highest", avg: "Mean of points", last: "Latest" };
 const numbers = Object.keys(columns).slice(1);
@@ -62,15 +65,6 @@ function order({ by, down }) {
   return (a, b) => sign * (by === "name" ? a.name.localeCompare(b.name, undefined, { numeric: true }) : (a[by] ?? -Infinity) - (b[by] ?? -Infinity));
 }
 
-function summary(values) {
-  const known = values.filter((v) => v !== null);
-  if (known.length === 0) return { min: null, max: null, avg: null, last: null };
-  const min = known.reduce((a, b) => Math.min(a, b));
-  const max = known.reduce((a, b) => Math.max(a, b));
-  const avg = known.reduce((a, b) => a + b / known.length, 0);
-  return { min, max, avg: Math.min(max, Math.max(min, avg)), last: known.at(-1) }; // rounding must not move a constant
-}
-
 function tableRow(row, chart, fill) {
   const shown = !chart.isHidden(row.line);
   const toggle = () => {
@@ -91,15 +85,23 @@ function tableRow(row, chart, fill) {
 
 // names tells which line has which colour, where there is no table of them. The list scrolls if it is long, and then
 // starts with the highest peaks, which are what stands out in the chart.
-export function names(data, chart) {
-  const entries = data.lines.map((line, index) => ({ line, index, ...summary(line.values) }));
-  const many = entries.length > namesAtOnce;
-  if (many) entries.sort(order({ by: "max", down: true }));
-  const entry = ({ line, index }) => el("span", {
+// figures is the chart's parameter, which adds columns of them.
+export function names(data, chart, figures = "") {
+  const entries = data.lines.map((line, index) => ({ line, index, ...figuresOf(line, data.times) }));
+  const shown = figures.split(",").filter((name) => figureTitles.has(name));
+  if (entries.length > (shown.length > 0 ? rowsAtOnce : namesAtOnce)) entries.sort(order({ by: "max", down: true }));
+  const pointing = ({ line, index }) => ({
     title: line.fullName, onpointerenter: () => chart.emphasise(index), onpointerleave: () => chart.emphasise(null),
-  }, lineMark(el("i", { class: "mark" }), chart.style(index)), line.name);
-  const list = el("div", { class: "name-list", role: "group", "aria-label": `${entries.length} series` },
-    entries.map(entry));
+  });
+  const nameOf = ({ line, index }) => [lineMark(el("i", { class: "mark" }), chart.style(index)), line.name];
+  const row = (entry) => el("tr", pointing(entry), el("th", { scope: "row" }, nameOf(entry)),
+    shown.map((name) => el("td", {}, valueText({ ...entry.line, value: entry[name] }))));
+  const heads = [el("td"), ...shown.map((name) => el("th", { scope: "col" }, figureTitles.get(name)))];
+  const group = { role: "group", "aria-label": `${entries.length} series` };
+  const list = shown.length === 0 ?
+    el("div", { class: "name-list", ...group }, entries.map((entry) => el("span", pointing(entry), nameOf(entry)))) :
+    el("div", { class: "figure-list", ...group },
+      el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, entries.map(row))));
   return [keepScroll(list, chart), ...notes(data)];
 }
 

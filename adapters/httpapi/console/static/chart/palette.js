@@ -5,7 +5,7 @@ const dashes = [[], [8, 4], [2, 3], [12, 3, 2, 3], [5, 3, 2, 3, 2, 3]]; // dash 
 const styles = colors * dashes.length;
 
 // Without a type, the style sheet's colours would be read as text that a canvas does not understand.
-const named = ["--page", "--grid", "--soft", "--selection", "--good", "--poor", "--bad"];
+const named = ["--page", "--grid", "--soft", "--selection", "--good", "--poor", "--bad", "--neutral"];
 for (const name of [...named, ...Array.from({ length: colors }, (_, i) => `--line-${i}`)]) {
   CSS.registerProperty({ name, syntax: "<color>", inherits: true, initialValue: "gray" });
 }
@@ -17,12 +17,17 @@ export function palette() {
   return {
     page: read("--page"), grid: read("--grid"), soft: read("--soft"), selection: read("--selection"),
     levels: { ok: read("--good"), warning: read("--poor"), critical: read("--bad") },
+    neutral: read("--neutral"),
     lines: Array.from({ length: colors }, (_, i) => read(`--line-${i}`)),
   };
 }
 
+// neutralSlot is that of a line which stands for no series of its own.
+export const neutralSlot = -1;
+
 // lineStyle returns the dashes and the colour of the line with a number of slotsOf: as the theme has it, and as a variable.
-export function lineStyle({ lines }, slot) {
+export function lineStyle({ lines, neutral }, slot) {
+  if (slot === neutralSlot) return { color: neutral, variable: "var(--neutral)", dash: [] };
   return { color: lines[slot % colors], variable: `var(--line-${slot % colors})`, dash: dashes[Math.floor(slot / colors) % dashes.length] };
 }
 

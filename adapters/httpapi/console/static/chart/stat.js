@@ -1,23 +1,49 @@
-// The stat view: each instant value in large type, above the name of its series.
+// @ts-check
+// The stat view: each instant value in large type, above the name of its series. Values with bars form a list.
 
-import { moment } from "../base/format.js";
+import { count, moment } from "../base/format.js";
+import { isTotal } from "../query/functions.js";
 import { distinct } from "../query/naming.js";
 import { el } from "../widgets/dom.js";
-import { withLevel } from "../widgets/level.js";
-import { valueText } from "./table.js";
+import { describeLevels, withLevel } from "../widgets/level.js";
+import { tilesOf } from "./tiles.js";
+import { valueText } from "./values.js";
 
-const tilesMax = 24;
-
-// statTiles shows rows of { name, labels, query, value, unit, level, asOf }. A single value needs no name, unless text
-// is "both". With "name", the name stands in place of the value.
-export function statTiles(rows, { text = "" } = {}) {
+/**
+ * statTiles shows a single value without its name, unless the chart's text is "both". With "name", the name stands in
+ * place of the value.
+ * @param {InstantRow[]} rows
+ * @param {{ queries: (Query & { analysis?: { sorts?: boolean } })[] }} options
+ */
+export function statTiles(rows, { queries }) {
   if (rows.length === 0) return el("p", { class: "soft" }, "No series have a value at this time.");
-  const showsNames = text === "both" || (text !== "name" && rows.length > 1);
-  const tile = (row) => el("div", {},
-    el("dt", { class: showsNames ? "soft" : "unseen" }, row.name),
-    el("dd", {}, withLevel(text === "name" ? row.name : valueText(row, 4), row.level)),
-    row.asOf !== undefined && el("dd", { class: "as-of" }, `as of ${moment(row.asOf)}`));
-  const left = rows.length - tilesMax;
-  return el("div", {}, el("dl", { class: "stat-tiles" }, distinct(rows.slice(0, tilesMax)).map(tile)),
-    left > 0 && el("p", { class: "soft" }, `and ${left.toLocaleString("en")} more, which the table lists`));
+  const [chart] = queries;
+  const ranked = queries.length === 1 && (isTotal(chart) || chart.analysis?.sorts);
+  const tiles = tilesOf(rows, chart, { ranked });
+  const isList = chart.bar === "ranking" || (chart.bar !== "" && rows.length > 1);
+  const showsNames = chart.text === "both" || (chart.text !== "name" && (isList || rows.length > 1));
+  /** @param {import("./tiles.js").Tile} tile */
+  const draw = (tile) => el("div", {},
+    el("dt", { class: showsNames ? "soft" : "unseen" }, tile.name),
+    el("dd", {}, withLevel(chart.text === "name" ? tile.name : textOf(tile), levelOf(tile))),
+    tile.share !== undefined && el("dd", { class: "share" }, shareText(tile.share)),
+    tile.filled !== undefined && el("dd", { class: `bar of-${levelOf(tile)}`, "aria-hidden": "true" },
+      el("meter", { value: tile.filled })),
+    tile.asOf !== undefined && el("dd", { class: "as-of" }, `as of ${moment(tile.asOf)}`));
+  const levels = describeLevels(rows.map(({ level }) => level));
+  return el("div", {}, el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw)),
+    rows.length > tiles.length && el("p", { class: "soft" },
+      `and ${count(rows.length - tiles.length)} more, which the table lists`, levels && `; ${levels} in all`));
 }
+
+/** @param {number} share */
+const shareText = (share) => valueText({ value: share, unit: "ratio", decimals: 1 });
+
+/** @param {InstantRow} row */
+const textOf = (row) => valueText(Number.isNaN(row.value) ? { ...row, value: null } : row);
+
+/**
+ * levelOf does not call a series healthy that has ended.
+ * @param {InstantRow} row
+ */
+const levelOf = ({ level = "none", asOf }) => (level === "ok" && asOf !== undefined ? "none" : level);

@@ -1,73 +1,47 @@
 // The table of instant values: a row for each label set, a column for each label that differs and for each query.
 
-import { moment, number, tags } from "../base/format.js";
-import { inTable } from "../base/unit.js";
+import { moment, tags } from "../base/format.js";
 import { isoInZone } from "../base/zone.js";
+import { arranged, columnOfLabel, parseColumns } from "../query/columns.js";
+import { shortly } from "../query/query.js";
 import { el } from "../widgets/dom.js";
-import { withLevel } from "../widgets/level.js";
+import { order, sortableTable } from "./sortable.js";
+import { isHistogram, valueText } from "./values.js";
 
-const pageRows = 200;
 const collator = new Intl.Collator(undefined, { numeric: true });
 
-// instantTable shows rows of { labels, value, unit, level, query, time }, where query is an index into columns, the
-// headings of the values, and only the samples of a range vector have a time. state keeps the order and the number of
-// rows shown; pass the same object with each refresh.
-export function instantTable(rows, { columns = [], state = {} } = {}) {
+// instantTable shows the rows of runInstant. state is that of sortableTable.
+export function instantTable(rows, { queries, state }) {
   if (rows.length === 0) return el("p", { class: "soft" }, "No series have a value at this time.");
   const records = join(rows);
-  const { differing, shared } = splitLabels(records);
-  if (!isRanked(rows)) records.sort(byLabels(differing));
-  const fields = [...differing.map(labelField), ...timeFields(records), ...valueFields(rows, columns)];
+  const headings = queries.map((query) => {
+    if (query.legend !== "" && !query.legend.includes("{{")) return query.legend;
+    return queries.length === 1 ? "Value" : shortly(query);
+  });
+  const chosen = parseColumns(queries[0].columns);
+  const { labels, shared } = splitLabels(records, chosen);
+  const columns = arranged(chosen, { labels, refs: queries.map(({ ref }) => ref) });
+  const fieldOf = (column) => (column.query === undefined ? labelField(column) : valueField(column.query, headings));
+  if (!isRanked(rows)) records.sort(byLabels(columns.flatMap(({ label }) => label ?? [])));
+  const sorting = chosen.find(({ sort }) => sort !== undefined);
+  if (sorting !== undefined) { // also by a hidden column
+    const query = sorting.ref && queries.findIndex(({ ref }) => ref === sorting.ref);
+    records.sort(order(fieldOf({ ...sorting, query }), sorting.sort === "descending"));
+  }
+  const fields = columns.map(fieldOf).toSpliced(labels.length, 0, ...timeFields(records));
   const table = sortableTable(records, fields, state);
   if (Object.keys(shared).length > 0) table.prepend(el("p", { class: "soft" }, `All rows: ${tags(shared)}`));
   return table;
 }
 
-// sortableTable shows records a page at a time, with a column for each field.
-export function sortableTable(records, fields, state) {
-  const heads = fields.map((field) => el("th", { scope: "col", class: field.numeric ? null : "text" },
-    el("button", { type: "button", class: "plain", name: `sort ${field.id}`, title: field.title,
-      onclick: () => sortBy(field) }, field.title)));
-  const body = el("tbody");
-  const more = el("button", { type: "button", class: "quiet", onclick: showMore });
-  let sorted = records;
-
-  function fill() {
-    const by = fields.find(({ id }) => id === state.by);
-    if (by !== undefined) sorted = records.toSorted(order(by, state.descending));
-    const direction = state.descending ? "descending" : "ascending";
-    heads.forEach((head, i) => head.setAttribute("aria-sort", fields[i] === by ? direction : "none"));
-    body.replaceChildren();
-    extend();
-  }
-  function extend() {
-    const page = sorted.slice(body.rows.length, state.shown ?? pageRows);
-    body.append(...page.map((record) => el("tr", {}, fields.map((field) => cell(field, record)))));
-    const left = records.length - body.rows.length;
-    more.hidden = left === 0;
-    more.textContent = `Show ${left > pageRows ? `${pageRows} of ` : ""}${left.toLocaleString("en")} more`;
-  }
-  function sortBy({ id, numeric }) {
-    Object.assign(state, { by: id, descending: state.by === id ? !state.descending : numeric, shown: pageRows });
-    fill();
-  }
-  function showMore() {
-    state.shown = body.rows.length + pageRows;
-    extend();
-    if (more.hidden) body.parentElement.focus({ preventScroll: true });
-  }
-
-  fill();
-  return el("div", { class: "instant" },
-    el("div", { class: "scroll" },
-      el("table", { tabindex: "-1", "aria-label": "Values" }, el("thead", {}, el("tr", {}, heads)), body)),
-    more);
-}
-
 // plainRows returns the table for a file: an object for each row, with all labels and unrounded values.
-export function plainRows(rows, columns) {
+export function plainRows(rows, headings) {
   const records = join(rows);
-  const fields = [...labelNames(records).map(labelField), ...timeFields(records), ...valueFields(rows, columns)];
+  const queries = [...new Set(rows.map((row) => row.query))].sort((a, b) => a - b);
+  const fields = [
+    ...labelNames(records).map((label) => labelField({ label })), ...timeFields(records),
+    ...queries.map((query) => valueField(query, headings)),
+  ];
   const titles = [];
   for (const { title } of fields) titles.push(titles.includes(title) ? `${title} (${titles.length + 1})` : title);
   return records.map((record) => Object.fromEntries(fields.map((field, i) => [titles[i], field.plain(record)])));
@@ -97,20 +71,22 @@ function labelNames(records) {
   return [...names].sort((a, b) => (b === "__name__") - (a === "__name__") || collator.compare(a, b));
 }
 
-// splitLabels returns the names of the labels that tell the records apart, and the other labels. A single record shows
-// all of its labels.
-function splitLabels(records) {
+// splitLabels returns the names of the visible labels that are chosen or tell the records apart, and the other visible
+// labels. A single record shows all of them.
+function splitLabels(records, columns) {
   const [{ labels: first }] = records;
   const differs = (name) => records.length === 1 || records.some(({ labels }) => labels.get(name) !== first.get(name));
-  const differing = labelNames(records).filter(differs);
-  return { differing, shared: Object.fromEntries([...first].filter(([name]) => !differing.includes(name))) };
+  const visible = labelNames(records).filter((name) => !columnOfLabel(columns, name).hidden);
+  const labels = visible.filter((name) => columnOfLabel(columns, name).label === name || differs(name));
+  const shared = [...first].filter(([name]) => visible.includes(name) && !labels.includes(name));
+  return { labels, shared: Object.fromEntries(shared) };
 }
 
-// A field is a column. For a record, key is what it sorts by, show what its cell holds, and plain what a file gets.
-function labelField(name) {
-  const key = ({ labels }) => labels.get(name);
-  const title = name === "__name__" ? "Metric" : name;
-  return { id: `label ${name}`, title, numeric: false, key, show: key, plain: key };
+function labelField({ label, title = label === "__name__" ? "Metric" : label, mappings = {} }) {
+  const key = ({ labels }) => labels.get(label);
+  const show = (record) => mappings[key(record)]?.text ?? key(record);
+  const level = (record) => mappings[key(record)]?.level;
+  return { id: `label ${label}`, title, numeric: false, key, show, level, plain: key };
 }
 
 function timeFields(records) {
@@ -120,23 +96,13 @@ function timeFields(records) {
   return [{ id: "time", title: "Time", numeric: true, key: ({ time }) => time, show: written(moment), plain }];
 }
 
-function valueFields(rows, columns) {
-  const queries = [...new Set(rows.map((row) => row.query))].sort((a, b) => a - b);
-  return queries.map((query) => {
-    const plain = ({ cells }) => cells[query]?.value;
-    const key = (record) => (isHistogram(plain(record)) ? Number(plain(record).count) : plain(record));
-    const show = ({ cells: { [query]: row } }) =>
-      (isHistogram(row?.value) ? histogram(row) : withLevel(valueText(row ?? {}, digitsOf[row?.unit] ?? 4), row?.level));
-    const title = columns[query] ?? (queries.length === 1 ? "Value" : `Value ${query + 1}`);
-    return { id: `value ${query}`, title, numeric: true, key, show, plain };
-  });
-}
-
-function cell(field, record) {
-  const key = field.key(record);
-  const exact = typeof key === "number" ? field.plain(record) : key;
-  const title = typeof exact === "object" ? null : exact;
-  return el("td", { class: field.numeric ? null : "text", title }, field.show(record));
+function valueField(query, headings) {
+  const plain = ({ cells }) => cells[query]?.value;
+  const key = (record) => (isHistogram(plain(record)) ? Number(plain(record).count) : plain(record));
+  const show = ({ cells: { [query]: row = {} } }) =>
+    (isHistogram(row.value) ? histogram(row) : valueText(row, digitsOf[row.unit]));
+  const level = ({ cells }) => cells[query]?.level;
+  return { id: `value ${query}`, title: headings[query] ?? "Value", numeric: true, key, show, level, plain };
 }
 
 // isRanked reports whether the first query has put its values in order, as sort() and topk() do. Otherwise the order of
@@ -150,29 +116,7 @@ function isRanked(rows) {
 const byLabels = (names) => (a, b) =>
   names.reduce((result, name) => result || collator.compare(a.labels.get(name) ?? "", b.labels.get(name) ?? ""), 0);
 
-// order puts missing values and NaN last in both directions.
-function order({ key }, descending) {
-  const isMissing = (value) => value === undefined || value === null || Number.isNaN(value);
-  return (first, second) => {
-    const [a, b] = [key(first), key(second)];
-    if (isMissing(a) || isMissing(b)) return isMissing(a) - isMissing(b);
-    const ascending = typeof a === "string" ? collator.compare(a, b) : (a > b) - (a < b);
-    return descending ? -ascending : ascending;
-  };
-}
-
 const digitsOf = { number: 6, own: 6, percent: 5, ratio: 5 }; // significant ones; 5 show 99.999 %
-
-const isHistogram = (value) => typeof value === "object" && value !== null;
-
-// valueText writes the value of a row: a number, a string or a native histogram, unless it is mapped to a text.
-export function valueText({ value, unit, text }, digits) {
-  if (text !== undefined) return text;
-  if (typeof value === "string") return value;
-  if (isHistogram(value)) return `count ${number(Number(value.count))}, sum ${number(Number(value.sum))}`;
-  if (typeof value === "number" && !Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
-  return inTable(value, unit, digits);
-}
 
 const brackets = ["(]", "[)", "()", "[]"]; // by the boundary rule of a bucket
 

@@ -15,6 +15,7 @@ import { choicePicker } from "./choicepicker.js";
 import { dependentsOf, pin, resolveVariables } from "./choices.js";
 import { Enlargement, withoutPanel } from "./enlarged.js";
 import { HostPanel, listsHosts } from "./hostpanel.js";
+import { omissionNotice } from "./omissions.js";
 import { Panel, loadPanels } from "./panel.js";
 import { picker } from "./picker.js";
 import { sameChart } from "./saved.js";
@@ -32,6 +33,7 @@ export class Board {
     Object.assign(this, { parameters, panels: [], fitted: null, turn: new AbortController() });
     this.note = el("span", { class: "soft" });
     this.controls = el("div", { class: "board-controls" });
+    this.omissions = el("div", { class: "omissions" });
     this.grid = new Grid((chart) => this.newPanel(chart), () => this.loadRevealed());
     this.enlargement = new Enlargement(this.grid, (chart) => this.newPanel(chart, { large: true }), signal);
     this.offers = new Map(); // of imported variables
@@ -43,7 +45,7 @@ export class Board {
       el("div", { class: "row apart" },
         el("div", { class: "row wrap heading" }, el("h1", {}, dashboard.name), this.note),
         el("div", { class: "row" }, copyButton(() => location.href, "Copy the link"), action)),
-      this.controls, this.editor?.bar, this.enlargement.root, this.grid.root);
+      this.controls, this.editor?.bar, this.enlargement.root, this.omissions, this.grid.root);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();
@@ -56,6 +58,7 @@ export class Board {
   adopt(dashboard) {
     if (this.signal.aborted) return;
     this.dashboard = { variables: [], ...dashboard };
+    this.omissions.replaceChildren(...omissionNotice(dashboard.omitted ?? [], () => this.editor.forgetOmitted()));
     const unused = new Set(this.panels);
     this.panels = dashboard.charts.map((chart) => {
       const existing = [...unused].find((panel) => sameChart(panel.saved, chart));
@@ -104,7 +107,7 @@ export class Board {
       zoned.find(({ window }) => window !== "auto") ?? zoned[0];
     const zone = leading?.zone ?? parameters.get("zone");
     if (zone === null || !useZone(zone)) useZone(preferredZone());
-    const saved = this.panels.map((panel) => timeOf(panel.template));
+    const saved = this.sharingTime.map((panel) => timeOf(panel.template));
     const inURL = timeOf(read(parameters.toString()));
     this.parameters = parameters;
     this.override = ["span", "from", "to"].some((name) => parameters.has(name)) ? inURL : null;
@@ -130,9 +133,15 @@ export class Board {
     else this.load(signal);
   }
 
+  // sharingTime returns the panels whose saved time range is that of the dashboard.
+  get sharingTime() {
+    const panels = this.panels.filter(({ hasOwnRange }) => !hasOwnRange);
+    return panels.length > 0 ? panels : this.panels;
+  }
+
   // importedRefresh returns the refresh that Grafana had, unless the reader has chosen a longer range.
   importedRefresh() {
-    const saved = this.panels[0]?.template;
+    const saved = this.sharingTime[0]?.template;
     if (!this.dashboard.imported || saved === undefined) return "";
     const length = ({ from, to }) => to - from;
     return this.override !== null && length(range(this.override)) > length(range(saved)) ? "" : saved.refresh;

@@ -94,13 +94,21 @@ export class BoardEditor {
       });
       return true;
     } catch (failure) {
-      this.status.replaceChildren(el("span", { class: "problem" }, failure.message));
-      this.status.scrollIntoView({ block: "nearest" });
+      this.report(failure);
       return false;
     } finally {
       this.saving = false;
       if (document.activeElement === document.body) this.focus(focused, label);
     }
+  }
+
+  report(failure) {
+    this.status.replaceChildren(el("span", { class: "problem" }, failure.message));
+    this.status.scrollIntoView({ block: "nearest" });
+  }
+
+  forgetOmitted() {
+    this.save(() => ({ omitted: [] })).then(() => this.add.focus(), (failure) => this.report(failure));
   }
 
   focus(index, label) {

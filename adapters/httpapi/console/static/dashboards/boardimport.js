@@ -4,9 +4,8 @@
 import { request, url } from "../base/api.js";
 import { counted } from "../base/format.js";
 import { dialog, el, field } from "../widgets/dom.js";
+import { remarkList } from "./omissions.js";
 import { dashboardAddress } from "./saved.js";
-
-/** @typedef {{ panel?: string, reason: string }} Remark */
 
 /** @param {() => void} onImport is called after each import */
 export function importDashboard(onImport) {
@@ -34,9 +33,8 @@ export function importDashboard(onImport) {
 
 /**
  * @param {string} heading
- * @param {Remark[]} all
+ * @param {import("./omissions.js").Remark[]} all
  */
 function remarks(heading, all) {
-  const items = all.map(({ panel, reason }) => el("li", {}, panel && el("b", {}, `${panel}: `), reason));
-  return items.length === 0 ? [] : [el("h3", {}, heading), el("ul", {}, items)];
+  return all.length === 0 ? [] : [el("h3", {}, heading), remarkList(all)];
 }

@@ -52,7 +52,7 @@ export async function resolveVariables(variables, parameters, context) {
 }
 
 /** @param {Variable} variable */
-const isPinned = ({ kind, hidden }) => !hidden && (kind === "label_values" || kind === "query_result");
+const isPinned = ({ kind, hidden }) => !hidden && ["label_values", "query_result", "series"].includes(kind ?? "");
 
 /**
  * pin adds the picks that depend on the data to a URL, so that a refresh or a link shows the same host.
@@ -152,11 +152,42 @@ async function choicesOf(variable, chosen, context) {
     const listed = values.map((v, i) => ({ value: fillPlain(v, chosen), text: fillPlain(texts[i] ?? v, chosen) }));
     return { choices: variable.auto_steps ? [{ value: auto, text: "auto" }, ...listed] : listed };
   }
-  const { values: found, warnings } = kind === "query_result" ? await queryResult(variable, chosen, context) :
-    await labelValues(variable, chosen, context.range, context.signal);
+  const { values: found, warnings } = await fetchValues(variable, chosen, context);
   const choices = regex ? await extractInWorker(fillPattern(regex, chosen), found) :
     found.map((value) => ({ value, text: value }));
   return { choices: sorted(choices, variable.sort ?? ""), warning: warnings[0] };
+}
+
+/**
+ * @param {Variable} variable
+ * @param {Chosen} chosen
+ * @param {Context} context
+ */
+function fetchValues(variable, chosen, context) {
+  if (variable.kind === "query_result") return queryResult(variable, chosen, context);
+  if (variable.kind === "series") return seriesNames(variable, chosen, context);
+  return labelValues(variable, chosen, context.range, context.signal);
+}
+
+/**
+ * seriesNames returns a line for each series in the time range, such as: up{instance="a",job="b"}
+ * @param {Variable} variable
+ * @param {Chosen} chosen
+ * @param {Context} context
+ */
+async function seriesNames({ match }, chosen, { range, signal }) {
+  const parameters = [["match[]", fillPromQL(match, chosen)], ["start", iso(range.from)], ["end", iso(range.to)]];
+  /** @type {{ data: Record<string, string>[], warnings?: string[] }} */
+  const { data, warnings = [] } = await request(url("/api/v1/series", parameters), { signal });
+  return { values: data.map((labels) => seriesName(labels, ",")), warnings };
+}
+
+/**
+ * @param {Record<string, string>} series
+ * @param {string} separator
+ */
+function seriesName({ __name__: name = "", ...labels }, separator) {
+  return `${name}{${Object.entries(labels).map(([key, text]) => `${key}="${text}"`).join(separator)}}`;
 }
 
 /**
@@ -187,10 +218,7 @@ async function queryResult({ match }, chosen, { chart, range, signal }) {
   const { data, warnings = [] } = await request(url("/api/v1/query", parameters), { signal });
   if (["scalar", "string"].includes(data.resultType)) return { values: [data.result[1]], warnings };
   /** @param {{ metric: Record<string, string>, value?: [number, string] }} series */
-  const line = ({ metric: { __name__: name = "", ...labels }, value }) => {
-    const pairs = Object.entries(labels).map(([key, text]) => `${key}="${text}"`);
-    return `${name}{${pairs.join(", ")}} ${value?.[1]} ${range.to}`;
-  };
+  const line = ({ metric, value }) => `${seriesName(metric, ", ")} ${value?.[1]} ${range.to}`;
   return { values: data.result.map(line), warnings };
 }
 

@@ -2,10 +2,11 @@
 
 import { moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
+import { parseColumns } from "../query/columns.js";
 import { measureExtent, overAllData } from "../query/fit.js";
 import { drawingOf } from "../query/look.js";
 import {
-  address, calendar, dependsOnZone, hasInput, inWords, iso, queries, range, read, shortly,
+  address, calendar, dependsOnZone, hasInput, inWords, iso, moves, queries, range, read,
 } from "../query/query.js";
 import { isOpen, isRelative } from "../query/range.js";
 import { subtitleOf } from "../query/reduction.js";
@@ -20,6 +21,7 @@ import { rowsTable } from "../chart/sqlrows.js";
 import { statTiles } from "../chart/stat.js";
 import { instantTable } from "../chart/table.js";
 
+const columnsInHalf = 4; // a table with more takes the whole width
 const collator = new Intl.Collator(undefined, { numeric: true });
 
 export class Panel {
@@ -36,6 +38,7 @@ export class Panel {
     const keepsZone = this.window !== "auto" || isOpen(this.template) || dependsOnZone(this.template);
     this.zone = keepsZone && zone !== "local" ? zone : null;
     this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
+    this.hasOwnRange = this.template.own_range === "1";
     this.tableState = {};
     this.link = el("a");
     this.subtitle = el("span", { class: "soft subtitle" });
@@ -46,7 +49,10 @@ export class Panel {
     this.root = el("section", { class: `panel as-${this.view}` },
       el("header", {}, el("h2", { title: saved.description }, this.link), this.subtitle, this.ownRange, this.tools),
       this.content, this.notes);
+    const columns = parseColumns(this.template.columns).filter(({ hidden }) => !hidden);
+    this.root.classList.toggle("many-columns", this.view === "table" && columns.length > columnsInHalf);
     if (this.view !== "lines") return;
+    this.root.classList.toggle("with-figures", this.template.figures !== "");
     this.chart = new Chart({ onZoom, onBack });
     this.crosshair = el("div", { class: "crosshair", hidden: true });
     this.chart.root.classList.toggle("small", !large);
@@ -63,7 +69,8 @@ export class Panel {
   // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
   // keeps the saved one. Until then the panel is dimmed. Its link omits fitted ends, which would be saved as chosen ones.
   select(chosen, time, fitted) {
-    const chart = time === null ? this.template : { ...this.template, ...time, window: this.window };
+    this.keepsRange = this.hasOwnRange && (time === null || moves(time)); // as in Grafana, fixed dates replace it
+    const chart = time === null || this.keepsRange ? this.template : { ...this.template, ...time, window: this.window };
     this.chosen = chosen;
     this.query = chart;
     this.failure = null;
@@ -86,7 +93,7 @@ export class Panel {
     const start = this.query.from || `-${this.query.span}`;
     const endsNow = start.startsWith("-") && isRelative(this.query) && this.query.to === "";
     const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
-    this.ownRange.textContent = shown && !isOpen(this.query) ? text : "";
+    this.ownRange.textContent = (shown || this.keepsRange) && !isOpen(this.query) ? text : "";
   }
 
   // load runs the queries over a range in milliseconds. Failures are shown, not thrown, and replace the previous data.
@@ -141,7 +148,7 @@ export class Panel {
     this.chart.root.hidden = false;
     this.chart.show(data, { ...span, ...drawingOf(query), label });
     this.mark(undefined); // its position is that of the previous range
-    this.fill(this.large ? legend(data, this.chart) : names(data, this.chart), true);
+    this.fill(this.large ? legend(data, this.chart) : names(data, this.chart, query.figures), true);
     return true;
   }
 
@@ -153,10 +160,8 @@ export class Panel {
     // Unless a query orders them, series come in any order, and would change places with each refresh.
     const ordered = results.some((result) => result.ordered);
     if (!ordered) rows.sort((a, b) => a.query - b.query || collator.compare(a.name, b.name));
-    const columns = all.length === 1 && (!all[0].legend || all[0].legend.includes("{{")) ? [] :
-      all.map((one) => one.legend || shortly(one));
     const draw = this.view === "stat" ? statTiles : instantTable;
-    this.fill(rows.length > 0 ? draw(rows, { columns, text: all[0].text, state: this.tableState }) : null, false);
+    this.fill(rows.length > 0 ? draw(rows, { queries: all, state: this.tableState }) : null, false);
     this.root.classList.toggle("several", rows.length > 1);
     return rows.length > 0;
   }

@@ -4,7 +4,7 @@
 import { unitChoices } from "../base/unit.js";
 import { hasDates } from "../query/fit.js";
 import { isTimeWeighted } from "../query/functions.js";
-import { lookOf, looks } from "../query/look.js";
+import { decimalsChoices, lookOf, looks, statLookOf, statLooks } from "../query/look.js";
 import {
   another, functions, hasInput, hasRange, moves, parseFilter, queries, queriesMax, read, spans, together,
 } from "../query/query.js";
@@ -13,41 +13,54 @@ import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
 import { promqlEditor } from "../widgets/editor.js";
 import { Suggestions } from "../widgets/suggest.js";
-import { ThresholdEditor, fetchScale } from "../widgets/thresholdeditor.js";
+import { ThresholdEditor, editThresholds, fetchScale } from "../widgets/thresholdeditor.js";
 import { boardDialog } from "./boarddialog.js";
 import { Panel, loadPanels } from "./panel.js";
 import { questionsOf } from "./savechart.js";
 
 const views = [["", "chart"], "stat", "table"];
+const figureChoices = [["", "none"], "last", "mean", "max", ["last,mean,max", "last, mean, max"]];
+const ownRangeChoices = [["", "overrides it"], ["1", "leaves it"]];
 
 // editPanel edits a saved chart, or a new one if that is null, and returns the dialog. The preview has the board's
 // variables and time range. If onSave(chart) throws, the dialog stays open with its text.
 export function editPanel(saved, board, onSave) {
   const chart = read(saved?.questions ?? "mode=promql");
-  const first = board.panels[0]?.template ?? chart;
+  const first = board.sharingTime[0]?.template ?? chart;
   const ranges = rangeChoices(saved === null && moves(first) && first.span !== "all" ? first : chart);
   const time = { range: ranges.current };
   chart.zone = new URLSearchParams(saved?.questions).get("zone") ?? "local"; // not this browser's preference
   const heading = { title: saved?.title ?? "" };
   const drafts = queries(chart);
-  const drawing = { look: lookOf(chart) };
+  const drawing = { look: lookOf(chart), statLook: statLookOf(chart) };
   const thresholds = new ThresholdEditor(chart.thresholds, { unit: chart.unit });
   const preview = new Preview(board);
   const suggestions = new Suggestions();
   const list = el("div", { class: "view" });
 
   const edited = (zone = chart.zone) => {
-    const { view, min, max } = chart;
-    const shared = { view, min, max, zone, thresholds: thresholds.read(), ...looks[drawing.look] };
+    const { view, min, max, figures, columns, own_range } = chart;
+    const shared = {
+      view, min, max, figures, columns, own_range, zone, thresholds: thresholds.read(),
+      ...looks[drawing.look], ...(view === "stat" && statLooks[drawing.statLook]),
+    };
     const all = drafts.filter(hasInput).map((query) => ({ ...query, ...shared, ...ranges.all.get(time.range) }));
     if (all.length === 0) throw new Error("Write a query.");
     const invalid = all.flatMap(({ filters }) => filters).find((filter) => parseFilter(filter) === null);
     if (invalid !== undefined) throw new Error(`${invalid} is not a filter such as host=web-1 or host=~web-.*`);
     return { title: heading.title, questions: questionsOf(together(all)) };
   };
-  const look = bind(drawing, "look", el("select", { name: "look" }, options(Object.keys(looks))));
+  const choice = (label, draft, name, all) => field(label, bind(draft, name, el("select", { name }, options(all))));
+  const columnChoices = chart.columns === "" ? [] : [[chart.columns, "as imported"]];
+  const viewFields = [
+    ["", choice("Style", drawing, "look", Object.keys(looks))],
+    ["", choice("Legend values", chart, "figures", figureChoices)],
+    ["stat", choice("Style", drawing, "statLook", Object.keys(statLooks))],
+    ["table", choice("Columns", chart, "columns", [["", "all"], ...columnChoices])],
+  ];
   const run = async () => {
-    look.disabled = chart.view !== "";
+    for (const [view, control] of viewFields) control.hidden = view !== chart.view;
+    list.classList.toggle("of-values", chart.view !== "");
     preview.show(edited);
     const { panel } = preview; // whose query has the values of the variables
     const scale = await fetchScale({ ...(panel?.query ?? drafts[0]), unit: drafts[0].unit });
@@ -78,9 +91,10 @@ export function editPanel(saved, board, onSave) {
   const element = boardDialog(title, save,
     el("div", { class: "fields" },
       grow(field("Title", bind(heading, "title", el("input", { name: "title", maxlength: 300 })))),
-      field("View", bind(chart, "view", el("select", { name: "view" }, options(views)))),
-      field("Style", look),
-      field("Range", bind(time, "range", el("select", { name: "range" }, options([...ranges.all.keys()])))),
+      choice("View", chart, "view", views), viewFields.map(([, control]) => control)),
+    el("div", { class: "fields" },
+      choice("Range", time, "range", [...ranges.all.keys()]),
+      choice("The reader's range", chart, "own_range", ownRangeChoices),
       field("Axis min", limit("min")), field("Axis max", limit("max"))),
     list, el("p", { class: "soft" }, `Variables: ${names}`), thresholds.root, preview.root);
   element.addEventListener("change", run);
@@ -146,10 +160,20 @@ function queryFields(query, i, { suggestions, run, remove }) {
     fields,
     el("div", { class: "fields" },
       grow(field("Legend", input("legend", "{{instance}}"))),
-      field("Unit", unit),
+      field("Unit", unit), field("Decimals", select("decimals", decimalsChoices)),
+      (remove || query.levels !== "") && levelsButton(query, run),
       remove && el("button", { type: "button", class: "quiet", onclick: remove, "aria-label": label }, "Remove")));
   tieSettings(query, group, fields.querySelector("input, textarea"));
   return group;
+}
+
+// levelsButton edits the thresholds of one query of a stat or table.
+function levelsButton(draft, run) {
+  const onclick = () => editThresholds({ ...draft, thresholds: draft.levels }, (levels) => {
+    draft.levels = levels;
+    run();
+  });
+  return el("button", { type: "button", class: "quiet levels", onclick }, "Own thresholds");
 }
 
 // functionFields labels the controls of a draft's function and hold. The second shows only where it applies.

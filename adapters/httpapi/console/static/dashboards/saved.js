@@ -1,6 +1,7 @@
 // Reads and changes the dashboards that are stored in the cluster.
 
 import { request } from "../base/api.js";
+import { needsVersion2 } from "../query/query.js";
 
 const attemptsMax = 3; // if others change the dashboard concurrently
 
@@ -14,15 +15,20 @@ export const dashboardAddress = (name) => `#/dashboards?${new URLSearchParams({ 
 export const savedDashboards = async (signal) => (await request("/dashboards", { signal })).dashboards;
 
 // updateDashboard applies edit to the latest revision of a dashboard, and returns what was stored. edit receives an
-// empty dashboard of revision 0 if there is none, and returns the fields to replace: charts, variables or both. It runs
+// empty dashboard of revision 0 if there is none, and returns the fields to replace, such as charts or variables. It runs
 // again after a conflict, and throws if its change no longer applies.
 export async function updateDashboard(name, edit) {
   for (let attempt = 1; ; attempt++) {
     const latest = (await savedDashboards()).find((d) => d.name === name) ?? { name, revision: 0, charts: [] };
     const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
+    // An older node rejects this field, and so stores no settings that its console would drop.
+    if (latest.version || body.charts.some(({ questions }) => needsVersion2(questions))) body.version = 2;
     try {
       return await request(dashboardPath(name), { method: "PUT", body });
     } catch (failure) {
+      if (failure.code === "invalid_json" && body.version) {
+        throw new Error("This node has an older release, which lacks a setting of the panel. Save it after the upgrade.");
+      }
       if (failure.code !== "document_changed" || attempt === attemptsMax) throw failure;
     }
   }

@@ -29,7 +29,7 @@ export function editVariables(board, save) {
     };
     const source = ["list", "text"].includes(kind) ?
       field("Values, one per line", el("textarea", { name: "values" }, values.join("\n"))) :
-      field(kind === "query_result" ? "Query" : "Series selector, optional",
+      field({ query_result: "Query", series: "Series selector" }[kind] ?? "Series selector, optional",
         el("input", { name: "match", value: match, placeholder: `up{job="node"}` }));
     const row = el("div", { class: "fields", role: "group", "aria-label": "Variable" },
       field("Name", first),

@@ -4,6 +4,7 @@
 import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
 import { isAggregate } from "../query/functions.js";
 import { languageOf } from "../query/languages.js";
+import { decimalsChoices, statLookOf, statLooks } from "../query/look.js";
 import { queries, together } from "../query/query.js";
 import { parseThresholds } from "../query/thresholds.js";
 import { complete } from "../widgets/complete.js";
@@ -25,8 +26,9 @@ const withCount = (label, count) => (count === 0 ? label : `${label} (${count})`
  * @param {{ expanded: boolean }} disclosure
  */
 export function optionsButton(chart, disclosure) {
-  const { top, axis, min, max, thresholds } = chart;
-  const values = [top, axis, min, max, thresholds, ...queries(chart).map(({ legend }) => legend)];
+  const { top, axis, min, max, thresholds, bar, decimals } = chart;
+  const ofQueries = queries(chart).flatMap(({ legend, levels }) => [legend, levels]);
+  const values = [top, axis, min, max, thresholds, bar, decimals, ...ofQueries];
   const button = el("button", { type: "button", name: "options", class: "quiet" },
     withCount("Options", values.filter(Boolean).length));
   button.ariaExpanded = disclosure.expanded;
@@ -53,13 +55,50 @@ export function optionFields(chart, go) {
     field("Zone", zoneInput(chart, go)),
     legendFields(chart, go),
     (isChart || queries(chart).some(isAggregate)) && field("Series", select("top", topChoices(chart))),
-    isChart && [
-      field("Axis", select("axis", [["", "linear"], "log"])),
+    field("Decimals", decimalsSelect(chart, go)),
+    chart.view === "stat" && field("Style", statLookSelect(chart, go)),
+    isChart && field("Axis", select("axis", [["", "linear"], "log"])),
+    (isChart || chart.bar !== "") && [
       field("Axis min", limitInput(chart, "min", go)), field("Axis max", limitInput(chart, "max", go)),
     ],
     field("Days in CSV", days),
     el("button", { type: "button", name: "thresholds", class: "quiet", onclick },
-      withCount("Thresholds", parseThresholds(chart.thresholds).steps.length)));
+      withCount("Thresholds", parseThresholds(chart.thresholds).steps.length)),
+    !isChart && levelsButtons(chart, go));
+}
+
+/**
+ * @param {Query} chart
+ * @param {Go} go
+ */
+function decimalsSelect(chart, go) {
+  const onchange = (/** @type {Change} */ { target }) =>
+    go(together(queries(chart).map((query) => ({ ...query, decimals: target.value }))));
+  return el("select", { name: "decimals", onchange }, options(decimalsChoices, chart.decimals));
+}
+
+/**
+ * @param {Query} chart
+ * @param {Go} go
+ */
+function statLookSelect(chart, go) {
+  const onchange = (/** @type {Change} */ { target }) => go({ ...chart, ...statLooks[target.value] });
+  return el("select", { name: "statLook", onchange }, options(Object.keys(statLooks), statLookOf(chart)));
+}
+
+/**
+ * levelsButtons edit the thresholds of the queries that have their own.
+ * @param {Query} chart
+ * @param {Go} go
+ */
+function levelsButtons(chart, go) {
+  const all = queries(chart);
+  return all.map((query, i) => {
+    const onclick = () => editThresholds({ ...query, thresholds: query.levels },
+      (levels) => go(together(all.map((one) => (one === query ? { ...one, levels } : one)))));
+    const label = `Thresholds of query ${i + 1}`;
+    return query.levels !== "" && el("button", { type: "button", class: "quiet", onclick }, label);
+  });
 }
 
 /** @param {Query} chart */

@@ -113,14 +113,15 @@ export class InstantView {
     this.#sqlRows = sqlRows;
     this.#columns = all.length === 1 ? [] : all.map(shortly);
     const failed = results.every(({ failure }) => failure !== undefined);
-    keepFocus(this.root, () => this.root.replaceChildren(failed ? "" : this.#content(chart)));
+    keepFocus(this.root, () => this.root.replaceChildren(failed ? "" : this.#content(chart, all)));
   }
 
-  #content(chart) {
+  #content(chart, queries) {
     if (this.#sqlRows !== null) return rowsTable(this.#sqlRows, { ...chart, state: this.#table });
-    if (chart.view === "table") return instantTable(this.#rows, { columns: this.#columns, state: this.#table });
-    const named = (row) => ({ ...row, name: `${this.#columns[row.query]}: ${row.name}` });
-    return statTiles(this.#columns.length === 0 ? this.#rows : this.#rows.map(named), chart);
+    if (chart.view === "table") return instantTable(this.#rows, { queries, state: this.#table });
+    const named = (row) =>
+      (queries[row.query].legend ? row : { ...row, name: `${this.#columns[row.query]}: ${row.name}` });
+    return statTiles(this.#columns.length === 0 ? this.#rows : this.#rows.map(named), { queries });
   }
 
   facts(chart, { all, rows, sqlRows }) {

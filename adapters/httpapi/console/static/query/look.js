@@ -27,6 +27,31 @@ export function lookOf(chart) {
   return isStacked(chart) ? "stacked areas" : "lines";
 }
 
+/** @type {Record<string, { bar: string, shares: string }>} like looks, for a stat */
+export const statLooks = {
+  numbers: { bar: "", shares: "" },
+  gauges: { bar: "gauge", shares: "" },
+  ranking: { bar: "ranking", shares: "" },
+  shares: { bar: "ranking", shares: "1" },
+};
+
+/**
+ * statLookOf returns a key of statLooks.
+ * @param {Query} chart
+ */
+export function statLookOf({ bar, shares }) {
+  if (bar === "ranking") return shares === "1" ? "shares" : "ranking";
+  return bar === "" ? "numbers" : "gauges";
+}
+
+export const decimalsChoices = [["", "auto"], "0", "1", "2", "3", "4", "5", "6"];
+
+/**
+ * decimalsOf returns undefined unless a query says how many decimals its values have.
+ * @param {{ decimals?: string }} query
+ */
+export const decimalsOf = ({ decimals = "" }) => (/^1?\d$/.test(decimals) ? Number(decimals) : undefined);
+
 /**
  * drawingOf returns the options of Chart.show that a chart's URL holds.
  * @param {Query} chart

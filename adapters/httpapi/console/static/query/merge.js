@@ -6,9 +6,11 @@
 /**
  * merged gives the cells that belong into one row of a table the same labels. A value of a host is repeated for each of
  * its disks.
- * @param {Cell[]} cells in the order of their queries
+ * @param {Cell[]} all in the order of their queries
+ * @param {(label: string) => boolean | undefined} isIgnored
  */
-export function merged(cells) {
+export function merged(all, isIgnored = () => false) {
+  const cells = withoutIgnored(all, isIgnored);
   const common = commonLabels(cells);
   /** @type {Map<string, Cell[][]>} by the values of the common labels */
   const groups = new Map();
@@ -26,6 +28,20 @@ export function merged(cells) {
     const labels = Object.fromEntries(row.flatMap(pairsOf));
     return row.map((cell) => ({ ...cell, labels: { ...labels, ...cell.labels } }));
   });
+}
+
+/**
+ * withoutIgnored removes labels, except from the cells of a query that only they tell apart.
+ * @param {Cell[]} cells
+ * @param {(label: string) => boolean | undefined} isIgnored
+ */
+function withoutIgnored(cells, isIgnored) {
+  const kept = cells.map(({ labels }) => Object.entries(labels).filter(([name]) => !isIgnored(name)));
+  const keys = cells.map(({ query }, i) => JSON.stringify([query, kept[i]]));
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  keys.forEach((key) => counts.set(key, (counts.get(key) ?? 0) + 1));
+  return cells.map((cell, i) => (counts.get(keys[i]) === 1 ? { ...cell, labels: Object.fromEntries(kept[i]) } : cell));
 }
 
 /** @param {Cell} cell */

@@ -6,6 +6,7 @@ import { tags } from "../base/format.js";
 //   name      the query's legend template filled in, or else what tells the series from the others
 //   shared    the labels that name omits because all series have them
 //   fullName  a name that needs no other series to be understood
+//   hasLegend whether the template gave it a name
 // hostNames has the values of {{__host__}} by instance.
 export function named(series, query) {
   const { mode, metric: queried, legend = "", text, hostNames } = query;
@@ -21,7 +22,8 @@ export function named(series, query) {
     const host = hostNames?.get(labels.instance) ?? labels.instance;
     const custom = fill(legend, { __name__: metric, __host__: host, ...labels });
     const fallback = text === "name" && legend !== "" ? "–" : nameBy(shown); // a stat of a label that is missing
-    return { ...one, name: custom || fallback, fullName: nameBy(keys), shared: custom === "" ? shared : "" };
+    const hasLegend = custom !== "";
+    return { ...one, name: custom || fallback, fullName: nameBy(keys), shared: hasLegend ? "" : shared, hasLegend };
   }));
 }
 

@@ -16,11 +16,16 @@ export const isTruncation = (warning) => warning.includes("truncated");
 /**
  * omissionOf returns a warning if a result lacks series.
  * @param {Query} query
- * @param {{shown: number, received: number, total: number, truncated: boolean}} result whose total may be NaN
+ * @param {{shown: number, received: number, total: number, truncated: boolean, hasOthers?: boolean}} result whose total
+ *   may be NaN
  */
-export function omissionOf(query, { shown, received, total, truncated }) {
+export function omissionOf(query, { shown, received, total, truncated, hasOthers }) {
   if (total <= shown) return undefined;
   const advice = shown < linesMax({ ...query, top: "all" }) ? "Under Options, set Series to all." : "Narrow the query.";
+  if (hasOthers) {
+    const others = Number.isNaN(total) ? `All but ${count(shown)}` : `${count(total - shown)} of ${count(total)}`;
+    return `${others} series are added up as Others${truncated ? ", and may be higher than those shown" : ""}.`;
+  }
   const kept = keepsBothEnds(query) ? "the highest and the lowest" : "the highest";
   const rest = `${count(shown)} are shown and exported, ${truncated ? "and others may be higher or lower" : kept}.`;
   if (!Number.isNaN(total)) return `${count(total - shown)} of ${count(total)} series are missing: ${rest} ${advice}`;

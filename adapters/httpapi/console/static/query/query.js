@@ -20,16 +20,24 @@ export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
 
+// The parameters that came with version 2 of dashboards, as application/dashboards lists them.
+const version2 = {
+  query: { decimals: "", levels: "", ref: "" },
+  chart: { bar: "", columns: "", figures: "", own_range: "" },
+};
+
 // A chart shows one or more queries over the same time range. The fields of the first are merged into the chart's, and
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
 const queryDefaults = {
   mode: "form", metric: "", agg: "avg", by: "", hold: "", events: "", promql: "", sql: "", unit: "", legend: "",
   reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", // of imported panels
+  ...version2.query,
 };
 const chartDefaults = {
   span: "1h", from: "", to: "", window: "auto", refresh: "", top: "", axis: "", zone: "local",
   view: "", min: "", max: "", style: "", stack: "", thresholds: "",
   text: "", empty: "", caption: "", shares: "", merge: "", // of imported panels
+  ...version2.chart,
 };
 
 function readPart(parameters) {
@@ -63,6 +71,12 @@ export function address(chart) {
   const zone = chart.zone === "local" && dependsOnZone(chart) ? zoneName() : chart.zone;
   const defaults = chart.hasSpan && chart.from === "" ? { ...chartDefaults, span: "" } : chartDefaults;
   return url("#/explore", [...changed({ ...chart, zone }, defaults), ...part(chart), ...also]);
+}
+
+// needsVersion2 reports whether a saved chart has settings that the consoles before that version would drop.
+export function needsVersion2(search) {
+  const names = Object.keys({ ...version2.query, ...version2.chart });
+  return queries(read(search)).some((query) => names.some((name) => query[name] !== ""));
 }
 
 // hasRange reports whether somebody has chosen the time range of a chart.

@@ -3,15 +3,17 @@
 import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
 import { heldCaveat } from "./caveats.js";
+import { columnOfLabel, parseColumns } from "./columns.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
 import { fetchHostNames } from "./hostnames.js";
 import { hasWindows } from "./languages.js";
 import { align, greatest } from "./lines.js";
-import { hasBars, isStacked } from "./look.js";
+import { decimalsOf, hasBars, isStacked } from "./look.js";
 import { mapperOf } from "./mappings.js";
 import { merged } from "./merge.js";
 import { distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
+import { addsUp, fetchWhole, othersOf } from "./others.js";
 import { hasInput, linesMax, queries, range, shortly, widthOf, windowOf } from "./query.js";
 import { analyzeQuery } from "./queryanalysis.js";
 import { reduced, reducerOf } from "./reduce.js";
@@ -28,7 +30,7 @@ export async function runQueries(chart, signal) {
   const results = await Promise.all(all.map((query) => run(query, linesOf, signal)));
   const lines = results.flatMap(({ series }, i) =>
     (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i))));
-  const incomplete = results.some((result) => result.incomplete);
+  const incomplete = results.some((result) => result.incomplete && !result.hasOthers);
   const data = { ...align(distinct(distinct(lines), "fullName")), unit: results[0]?.unit, incomplete };
   const rows = sqlRowsOf(all, results);
   const span = rows === null || all[0].sql.includes("$from") ? range(chart) : spanOf(data, chart);
@@ -58,18 +60,20 @@ function inCommonWindows(all) {
 // runInstant is like runQueries for a stat or table. Each of rows has the labels, name, value and unit of a series, and
 // the index of its query in all and results. A value is a number, a string or a native histogram. A range vector has a
 // row for each sample, with its time. For the table of a single SQL query, sqlRows has the response. Rows in the
-// unit of the first query have the level that the chart's thresholds give them.
+// unit of the first query have the level that the chart's thresholds give them, unless their query has its own.
 export async function runInstant(chart, signal) {
   const all = await prepare(chart, signal);
   const results = await Promise.all(all.map((query) => run(query, instantOf, signal)));
-  const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit }) => {
+  const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit, decimals }) => {
     const withName = metric === undefined ? labels : { __name__: metric, ...labels };
-    return samples.map((sample) => ({ labels: withName, name, ...sample, unit, query: i }));
+    return samples.map((sample) => ({ labels: withName, name, ...sample, unit, decimals, query: i }));
   }));
   const thresholds = parseThresholds(chart.thresholds);
   for (const row of rows.filter(({ unit }) => unit === results[0].unit)) row.level ??= levelOf(row.value, thresholds);
   if (chart.view !== "table") return { all, results, rows, sqlRows: null };
-  return { all, results, rows: chart.merge === "1" ? merged(rows) : rows, sqlRows: sqlRowsOf(all, results) };
+  const columns = parseColumns(chart.columns);
+  const joined = chart.merge === "1" ? merged(rows, (label) => columnOfLabel(columns, label).unmerged) : rows;
+  return { all, results, rows: joined, sqlRows: sqlRowsOf(all, results) };
 }
 
 function sqlRowsOf(all, results) {
@@ -78,7 +82,8 @@ function sqlRowsOf(all, results) {
 }
 
 // run sends the requests of a prepared query. It returns them, the response or failure, the series that convert finds
-// in it, their unit, the warnings, whether series are missing (incomplete), and whether the query orders them.
+// in it, their unit, the warnings, whether series are missing (incomplete), whether one more adds those up
+// (hasOthers), and whether the query orders them.
 async function run(query, convert, signal) {
   const source = sourceOf(query);
   const { analysis, unanalyzed, spacing: { failure: unmeasured } } = query;
@@ -92,11 +97,18 @@ async function run(query, convert, signal) {
     ]);
     sent.push(...further);
     const legend = fillVariables(query.legend, query);
-    const { series, received } = convert(response, { ...query, legend, hostNames }, analysis, sent);
+    const { series, all } = convert(response, { ...query, legend, hostNames }, analysis, sent);
+    const received = all.length;
     const { warnings: ofNode = [] } = response;
     const truncated = ofNode.some(isTruncation);
     const total = await source.total(query, { received, truncated }, signal).catch(() => NaN);
-    const omission = omissionOf(query, { shown: series.length, received, total, truncated });
+    const incomplete = !(total <= series.length); // also if the total is unknown
+    let whole = [];
+    if (incomplete && addsUp(query)) { // after a failure, the warning says that series are missing
+      whole = total === received ? all : await fetchWhole(sent, query, signal).catch(() => []);
+    }
+    const hasOthers = whole.length > 0;
+    const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
       ...ofNode.filter((text) => !isTruncation(text)), ...caveats, heldCaveat(response, query), omission,
@@ -104,8 +116,9 @@ async function run(query, convert, signal) {
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
     ].filter(Boolean);
+    if (hasOthers) series.push(othersOf(whole, series));
     const ordered = source.isOrdered(analysis);
-    return { requests: sent, response, series, unit, warnings, incomplete: omission !== undefined, ordered };
+    return { requests: sent, response, series, unit, warnings, incomplete, hasOthers, ordered };
   } catch (failure) {
     return { requests: sent, failure, series: [], unit, warnings: [] };
   }
@@ -116,26 +129,26 @@ function spanOf({ times }, chart) {
   return times.length === 0 ? range(chart) : { from: times[0], to: Math.max(times.at(-1), times[0] + 1000) };
 }
 
-// linesOf returns the series to draw, and how many were received. Each says whether a partial window makes its values
+// linesOf returns the series to draw, and all that were received. Each says whether a partial window makes its values
 // smaller (additive). width is that of the windows, if there are any; shapes.js describes window.
 function linesOf(response, query, analysis) {
   const all = sourceOf(query).series(response, query, analysis);
   const window = hasWindows(query) ? windowOf(query) : undefined;
   const common = {
     unit: unitOf(query, analysis), window, width: window && widthOf(window), additive: addsOverTime(query, analysis),
-    mirrored: query.mirror === "1", unstacked: query.unstacked === "1",
+    mirrored: query.mirror === "1", unstacked: query.unstacked === "1", decimals: decimalsOf(query),
   };
   const kept = (keepsBothEnds(query) ? outermost : greatest)(all, linesMax(query));
-  return { series: kept.map((one) => ({ ...common, ...one })), received: all.length };
+  return { series: kept.map((one) => ({ ...common, ...one })), all };
 }
 
 // ofSeveral makes a series' names say which of several queries it belongs to, unless a template names it.
 function ofSeveral(series, query, index) {
-  const plain = Object.keys(series.labels).length === 0 && query.mode !== "sql";
+  const plain = Object.keys(series.labels).length === 0 && query.mode !== "sql" && !series.isOthers;
   const prefixed = (name) => (plain ? shortly(query) : `${shortly(query)}: ${name}`);
   return {
     ...series,
-    name: query.legend === "" ? prefixed(series.name) : series.name,
+    name: series.hasLegend ? series.name : prefixed(series.name),
     fullName: prefixed(series.fullName),
     key: index === 0 ? series.key : `${index} ${series.key}`,
     source: shortly(query),
@@ -147,9 +160,14 @@ function ofSeveral(series, query, index) {
 function instantOf(response, query, analysis, sent) {
   const unit = unitOf(query, analysis);
   const mapped = mapperOf(query.mappings);
+  const own = parseThresholds(query.levels);
+  const marked = (sample) => {
+    const { text, level } = mapped(sample.value);
+    return { ...sample, text, level: level ?? (query.levels === "" ? undefined : levelOf(sample.value, own)) };
+  };
   const series = named(sourceOf(query).values(response, query), query).map((one) => {
     const samples = reducerOf(query) ? [reduced(one.samples, query, sent.at(-1).last)] : one.samples;
-    return { ...one, unit, samples: samples.map((sample) => ({ ...sample, ...mapped(sample.value) })) };
+    return { ...one, unit, decimals: decimalsOf(query), samples: samples.map(marked) };
   });
-  return { series, received: series.length };
+  return { series, all: series };
 }

@@ -10,6 +10,9 @@
 /** In the order of their severity. */
 export const levels = ["none", "ok", "warning", "critical"];
 
+/** severityOf returns 1 for a warning, 2 for critical, and otherwise 0. */
+export const severityOf = (level = "none") => Math.max(0, levels.indexOf(level) - 1);
+
 const stepPattern = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?):(\w+)$/;
 
 /**

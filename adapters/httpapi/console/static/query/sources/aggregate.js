@@ -53,6 +53,7 @@ export const aggregate = {
     return countSeries(`sum by (${labels}) (count_over_time(${selectorOf(query)}[${to - from + 1}ms]))`, to, signal);
   },
 
+  sumSeries: (parameters) => ["group_by", "top"].forEach((name) => parameters.delete(name)),
   caveats: formCaveats,
   addsOverTime: isTotal,
   isOrdered: () => true,

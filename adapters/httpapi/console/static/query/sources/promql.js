@@ -73,6 +73,8 @@ export const promql = {
     });
   },
 
+  sumSeries: (parameters) => parameters.set("query", `sum(${parameters.get("query")}\n)`),
+
   async total(query, { received, truncated }, signal) {
     if (!truncated) return received;
     return query.view === "" ? NaN : countSeries(expandInstant(query), endOf(query), signal); // steps differ in series

@@ -46,6 +46,8 @@ import { sql } from "./sql.js";
  * @property {(response: Response) => Row[]} [rows] if the response is a table by itself
  * @property {(query: Query, result: { received: number, truncated: boolean }, signal: AbortSignal) =>
  *   Promise<number>} total the number of series without a limit, or NaN
+ * @property {(parameters: URLSearchParams) => void} [sumSeries] changes a chart's request to one for the sum of all
+ *   series, if the node limits their number
  * @property {(query: Query, signal: AbortSignal) => Promise<string[]>} caveats
  * @property {(query: Query, analysis?: Analysis) => boolean} addsOverTime whether a value grows until its window ends
  * @property {(analysis?: Analysis) => boolean} isOrdered whether the order of the series is to be kept

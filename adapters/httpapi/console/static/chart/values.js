@@ -1,0 +1,38 @@
+// @ts-check
+// How stats, tables and legends write a value.
+
+import { number } from "../base/format.js";
+import { inTable, wholeOf } from "../base/unit.js";
+
+/**
+ * @param {unknown} value
+ * @returns {value is { count: string, sum: string }}
+ */
+export const isHistogram = (value) => typeof value === "object" && value !== null;
+
+/**
+ * valueText writes a number, a string or a native histogram, unless it is mapped to a text.
+ * @param {Partial<InstantRow>} row
+ * @param {number} digits the significant ones, unless the row has decimals
+ * @returns {string}
+ */
+export function valueText({ value, unit = "", text, decimals }, digits = 4) {
+  if (text !== undefined) return text;
+  if (typeof value === "string") return value;
+  if (isHistogram(value)) return `count ${number(Number(value.count))}, sum ${number(Number(value.sum))}`;
+  if (typeof value !== "number") return "–";
+  if (!Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
+  return inTable(value, unit, decimals === undefined ? digitsFor(value, unit, digits) : { decimals });
+}
+
+/**
+ * digitsFor shortens a small percentage, without making it 0: 0.065 %, 0.0002 %.
+ * @param {number} value
+ * @param {string} unit
+ * @param {number} digits
+ */
+function digitsFor(value, unit, digits) {
+  const percent = Math.abs(100 * value / (wholeOf(unit) ?? NaN));
+  if (percent >= 1e-9 && percent < 1e-3) return { decimals: -Math.floor(Math.log10(percent)) };
+  return percent < 1 ? digits - 2 : digits;
+}

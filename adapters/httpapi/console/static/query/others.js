@@ -1,0 +1,66 @@
+// @ts-check
+// The band that completes a stack whose smaller series are omitted.
+
+import { isTotal } from "./functions.js";
+import { isStacked } from "./look.js";
+import { sourceOf } from "./sources/source.js";
+
+/** @typedef {import("./sources/source.js").Series} Series */
+
+/** The functions of the form whose groups are parts of a whole, besides totals. Averages and quantiles are not. */
+const additive = ["rate", "series_each", "series_each_rate", "series_sum", "series_rate", "series_count"];
+
+/**
+ * addsUp takes the word of an author who stacks the results of PromQL or SQL.
+ * @param {Query} query
+ */
+export function addsUp(query) {
+  const isStack = query.view === "" && isStacked(query) && query.unstacked !== "1";
+  return isStack && (query.mode !== "form" || isTotal(query) || additive.includes(query.agg));
+}
+
+/**
+ * fetchWhole returns the sum of all series of a query, for a response that lacks some. Its requests have the times of
+ * those that were sent.
+ * @param {import("./sources/source.js").Request[]} sent
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ */
+export async function fetchWhole(sent, query, signal) {
+  const source = sourceOf(query);
+  const requests = sent.map((request) => {
+    const [path, search] = request.path.split("?");
+    const parameters = new URLSearchParams(search);
+    source.sumSeries?.(parameters);
+    return { ...request, path: `${path}?${parameters}` };
+  });
+  const { response } = await source.fetch(requests, query, signal);
+  return source.series(response, query);
+}
+
+/**
+ * othersOf returns a series with what the shown ones lack of the whole.
+ * @param {Series[]} whole
+ * @param {Series[]} shown
+ */
+export function othersOf(whole, shown) {
+  const parts = sumsOf(shown);
+  const points = [...sumsOf(whole)].map(([time, sum]) => {
+    const rest = sum - (parts.get(time) ?? 0);
+    return [time, Math.abs(rest) < 1e-12 * Math.abs(sum) ? 0 : rest]; // without the error of rounding
+  });
+  const names = { key: "others", name: "Others", fullName: "Others", labels: {} };
+  return { ...shown[0], ...names, points, undrawn: 0, isOthers: true };
+}
+
+/** @param {Series[]} series */
+function sumsOf(series) {
+  /** @type {Map<number, number>} by time */
+  const sums = new Map();
+  for (const { points } of series) {
+    for (const [time, value] of new Map(points.map((point) => [point[0], point[1]]))) { // the last of a time is drawn
+      if (value !== null) sums.set(time, (sums.get(time) ?? 0) + value);
+    }
+  }
+  return sums;
+}
