@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,8 +22,13 @@ type column struct {
 	Sort     string             `json:"sort,omitempty"`
 	Mappings map[string]mapping `json:"mappings,omitempty"` // by the label's value
 
-	names []string // in Grafana, from the original to the current one
-	query *query
+	names      []string // in Grafana, from the original to the current one
+	query      *query
+	overridden map[string]value // the options that overrides give it
+}
+
+func newColumn(name string) *column {
+	return &column{names: []string{name}, overridden: map[string]value{}}
 }
 
 func (c *column) displayName() string { return c.names[len(c.names)-1] }
@@ -40,34 +46,40 @@ func (c *column) rename(name string) {
 	}
 }
 
-// setLabelOptions converts the options of a label's column, whose levels come from value mappings.
-func (c *column) setLabelOptions(field map[string]value) error {
+// setLabelOptions converts the options of a label's column, whose levels come from value mappings. The numbers among
+// the default mappings are meant for the values.
+func (c *column) setLabelOptions(defaults map[string]value) error {
+	field := maps.Clone(defaults)
+	maps.Copy(field, c.overridden)
 	c.Hidden = c.Hidden || isHiddenColumn(field)
 	if c.Hidden {
 		return nil
 	}
 	c.Mappings = map[string]mapping{}
+	add := func(text string, result value) {
+		if _, isNumber := (value{text}).number(); isNumber && !c.overridden["mappings"].exists() {
+			return
+		}
+		m := mapping{Text: result.get("text").text()}
+		if hasColoredCells(field) {
+			m.Level = levelNames[levelOf(result.get("color").text())]
+		}
+		c.Mappings[text] = m
+	}
 	for _, m := range slices.Backward(field["mappings"].items()) { // the first one counts
 		switch m.get("type").text() {
 		case "value":
 			for _, text := range m.get("options").keys() {
-				result := mapping{Text: m.get("options", text, "text").text()}
-				if hasColoredCells(field) {
-					result.Level = levelNames[levelOf(m.get("options", text, "color").text())]
-				}
-				c.Mappings[text] = result
+				add(text, m.get("options", text))
 			}
 		case "1":
-			c.Mappings[m.get("value").text()] = mapping{Text: m.get("text").text()}
+			add(m.get("value").text(), m)
 		case "regex":
 			return unsupported("a value mapping of the type %q", "regex")
 		}
 	}
 	return nil
 }
-
-// columnsMax bounds the work for one table. So many columns exceed the size of a chart, which omits the panel.
-const columnsMax = 2000
 
 // table follows the columns of a panel through its transformations. Which labels exist depends on the data, so a label
 // gets a column when an option names it.
@@ -80,25 +92,16 @@ type table struct {
 }
 
 func newTable(p *panel) *table {
-	rest := &column{names: []string{unknownText}}
+	rest := newColumn(unknownText)
 	t := &table{panel: p, columns: []*column{rest}, rest: rest, hasLabelColumns: true}
 	for i, q := range p.queries {
-		name := cmp.Or(q.legend, p.columnOf(q))
-		t.columns = append(t.columns, &column{Ref: strconv.Itoa(i + 1), names: []string{name}, query: q})
+		c := newColumn(cmp.Or(q.legend, p.columnOf(q)))
+		c.Ref = strconv.Itoa(i + 1)
+		c.query = q
+		t.columns = append(t.columns, c)
 		t.hasLabelColumns = t.hasLabelColumns && q.isTable()
 	}
 	return t
-}
-
-// named returns nil if no column has or had a name.
-func (t *table) named(name string) *column {
-	var found *column
-	for _, c := range t.columns {
-		if slices.Contains(c.names, name) && (found == nil || found.Hidden) {
-			found = c
-		}
-	}
-	return found
 }
 
 // labelName excludes names such as "Value #C", which options keep after their query is gone.
@@ -108,8 +111,13 @@ var labelName = regexp.MustCompile(`^[\pL_][\pL\w./-]*$`)
 func (t *table) addLabels(names ...string) {
 	for _, name := range names {
 		isLabel := t.hasLabelColumns && labelName.MatchString(name) && name != "Time" && name != "Value"
-		if isLabel && len(t.columns) < columnsMax && t.named(name) == nil {
-			c := &column{Label: name, Hidden: t.rest.Hidden, Unmerged: t.rest.Unmerged, names: []string{name}}
+		hasName := func(c *column) bool { return slices.Contains(c.names, name) }
+		if isLabel && !slices.ContainsFunc(t.columns, hasName) {
+			c := newColumn(name)
+			c.Label = name
+			c.Hidden = t.rest.Hidden
+			c.Unmerged = t.rest.Unmerged
+			maps.Copy(c.overridden, t.rest.overridden)
 			t.columns = slices.Insert(t.columns, slices.Index(t.columns, t.rest), c)
 		}
 	}
@@ -121,9 +129,15 @@ type selection struct {
 	pattern *regexp.Regexp
 }
 
+// listedNames matches a pattern such as ^(host|Value)$. One without slashes must match whole names, too.
+var listedNames = regexp.MustCompile(`^(\^?\([\w #|-]+\)\$?|/\^\([\w #|-]+\)\$/)$`)
+
 func selectionOf(options value) (s selection, err error) {
 	s.names = options.get("names").texts()
-	if pattern := options.get("pattern").text(); pattern != "" {
+	pattern := options.get("pattern").text()
+	if listedNames.MatchString(pattern) {
+		s.names = append(s.names, strings.Split(strings.Trim(pattern, "/^$()"), "|")...)
+	} else if pattern != "" {
 		if s.pattern, err = compile(pattern); err != nil || reference.MatchString(pattern) {
 			return selection{}, unsupported("the selection of fields %q", pattern)
 		}
@@ -159,7 +173,7 @@ func (t *table) filter(s selection, hides func(*column) bool) {
 // setColumns sets the parameter columns, unless the table is as the console would arrange it.
 func (t *table) setColumns() error {
 	isUsual := slices.EqualFunc(t.columns, newTable(t.panel).columns, func(c, usual *column) bool {
-		return c.query == usual.query && !c.Hidden && c.Sort == ""
+		return c.query == usual.query && !c.Hidden && c.Sort == "" && len(c.Mappings) == 0
 	})
 	if isUsual {
 		return nil

@@ -120,6 +120,18 @@ func (v value) fields() map[string]any {
 
 func (v value) keys() []string { return slices.Sorted(maps.Keys(v.fields())) }
 
+// size returns the number of values in v, including itself.
+func (v value) size() int {
+	size := 1
+	for _, item := range v.items() {
+		size += item.size()
+	}
+	for _, field := range v.fields() {
+		size += value{field}.size()
+	}
+	return size
+}
+
 func (v value) exists() bool { return v.any != nil }
 func (v value) isTrue() bool { return v.text() == "true" }
 

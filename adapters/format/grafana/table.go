@@ -3,12 +3,19 @@ package grafana
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
 )
 
+// tableValuesMax bounds the JSON values of a table's panel, since each option is compared with each column.
+const tableValuesMax = 5000
+
 func (p *panel) table() error {
+	if p.size() > tableValuesMax {
+		return fmt.Errorf("it has more than %d options", tableValuesMax)
+	}
 	if p.get("styles").exists() && !p.get("options").exists() {
 		return unsupported("the table of Grafana 6")
 	}
@@ -123,29 +130,26 @@ func (t *table) sortBy(order value) {
 // applyOverrides gives the queries and the labels their options, which Grafana applies after the transformations.
 func (t *table) applyOverrides() error {
 	defaults, overrides := t.panel.fieldConfig()
-	var ofQueries []override
-	ofLabels := map[*column]map[string]value{}
 	for _, o := range overrides {
-		c := t.namedBy(o)
-		if c != nil {
+		if o.matcher == "byName" {
+			t.addLabels(o.argument.text())
+		}
+		for _, c := range t.selectedBy(o) {
 			c.rename(o.properties["displayName"].text()) // later overrides may use this name
+			maps.Copy(c.overridden, o.properties)
 		}
-		if c == nil || c.query != nil {
-			ofQueries = append(ofQueries, o)
-			continue
-		}
-		if ofLabels[c] == nil {
-			ofLabels[c] = maps.Clone(defaults)
-		}
-		maps.Copy(ofLabels[c], o.properties)
 	}
+	ofQueries := slices.DeleteFunc(overrides, func(o override) bool {
+		hasQuery := func(c *column) bool { return c.query != nil }
+		return t.hasLabelColumns && o.matcher == "byName" && !slices.ContainsFunc(t.selectedBy(o), hasQuery)
+	})
 	if err := t.panel.applyFields(defaults, ofQueries); err != nil {
 		return err
 	}
 	for _, c := range t.columns {
 		if c.query != nil {
 			c.Hidden = c.Hidden || isHiddenColumn(c.query.field)
-		} else if err := c.setLabelOptions(ofLabels[c]); err != nil {
+		} else if err := c.setLabelOptions(defaults); err != nil {
 			return err
 		}
 	}
@@ -155,11 +159,14 @@ func (t *table) applyOverrides() error {
 	return nil
 }
 
-// namedBy returns the column that an override selects by its name, or nil.
-func (t *table) namedBy(o override) *column {
-	if o.matcher != "byName" || !t.hasLabelColumns {
-		return nil
+// selectedBy returns the columns that an override selects by their name, or as strings.
+func (t *table) selectedBy(o override) (selected []*column) {
+	for _, c := range t.columns {
+		isNamed := o.matcher == "byName" && slices.Contains(c.names, o.argument.text())
+		isString := o.matcher == "byType" && o.argument.text() == "string" && c.query == nil
+		if t.hasLabelColumns && (isNamed || isString) {
+			selected = append(selected, c)
+		}
 	}
-	t.addLabels(o.argument.text())
-	return t.named(o.argument.text())
+	return selected
 }
