@@ -71,7 +71,7 @@ func ordersAreEvents(u *user, p *node.Process) {
 	u.see("a value each 1mo")
 	u.await("document.querySelector('.chart').focus() === undefined")
 	u.press(kb.ArrowLeft)
-	u.await(`/^Sep 2025.*Rome3600Aachen210Total3810$/.test(document.querySelector('.tip').textContent)`)
+	u.await(`/^Sep 2025.*Rome3,600Aachen210Total3,810$/.test(document.querySelector('.tip').textContent)`)
 
 	const released = "span=all&zone=UTC&metric=sales&agg="
 	u.putDashboard(p, "old", "", savedChart{"Each", released + "series_each"}, savedChart{"Sum", released + "sum"})

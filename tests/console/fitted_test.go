@@ -69,7 +69,7 @@ func laterImport(u *user, p *node.Process) {
 	for _, zone := range []string{"America/Los_Angeles", "UTC", "Asia/Tokyo"} {
 		u.moveTo(zone)
 		u.visit("#/dashboards?name=growth")
-		u.awaitPanels(panelStats, "3890")
+		u.awaitPanels(panelStats, "3,890")
 		u.see("all data until Aug 31, 2025")
 		u.click("Monthly")
 		u.click("Open in Explore")
@@ -99,12 +99,12 @@ func frozenPanel(u *user, p *node.Process) {
 		},
 	)
 	u.visit("#/dashboards?name=frozen")
-	u.awaitPanels(panelStats, "1300|No data|2600")
+	u.awaitPanels(panelStats, "1,300|No data|2,600")
 	u.click("Edit the dashboard")
 	u.click("Edit the panel")
 	u.choose("range", "all data")
 	u.click("Save")
-	u.awaitPanels(panelStats, "2600|No data|2600")
+	u.awaitPanels(panelStats, "2,600|No data|2,600")
 }
 
 func histogramAsQuantile(u *user, _ *node.Process) {

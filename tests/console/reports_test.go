@@ -77,7 +77,7 @@ func TestReports(t *testing.T) {
 			savedChart{"Total", twoMonths + "metric=orders&agg=sum&view=stat"},
 			savedChart{"Latest", threeDays + "metric=orders&agg=series_sum"})
 		u.visit("#/dashboards?name=sales&from=2025-10&to=2025-10")
-		u.see("Europe/Berlin", "1635064.25", "To include every event, choose sum.")
+		u.see("Europe/Berlin", "1,635,064.25", "To include every event, choose sum.")
 		u.click("Daily")
 		u.click("Open in Explore")
 		u.see("each 1d in Europe/Berlin")
@@ -191,11 +191,11 @@ func timeWeighted(u *user, p *node.Process) {
 
 	const total = threeDays + "metric=usage&filter=customer%3Dc10&agg=integral&view=table"
 	u.visit("#/explore?" + total)
-	u.see("864000", "100 % of the time lies after the last sample", "set Hold")
+	u.see("864,000", "100 % of the time lies after the last sample", "set Hold")
 	u.wantText("document.body.innerText.includes('Alert on this')", "false")
 	u.write("[name=hold]", "15m")
 	u.press(kb.Enter)
-	u.see("9000")
+	u.see("9,000")
 	u.await("location.hash.includes('hold=15m')")
 	u.choose("agg", "count")
 	u.await("document.querySelector('[name=hold]') === null")
@@ -203,13 +203,13 @@ func timeWeighted(u *user, p *node.Process) {
 
 	u.putDashboard(p, "energy", "", savedChart{"Energy", total + "&hold=1h"})
 	u.visit("#/dashboards?name=energy")
-	u.see("36000")
+	u.see("36,000")
 	u.click("Edit the dashboard")
 	u.click("Edit the panel")
 	u.write("dialog [name=hold]", "2h")
 	u.click("Save")
 	u.await("document.querySelector('dialog[open]') === null")
-	u.see("72000")
+	u.see("72,000")
 }
 
 func plainDates(t *testing.T, u *user) {
@@ -363,8 +363,8 @@ func tableNumbers(t *testing.T, u *user) {
 	t.Helper()
 	u.module("base/unit")
 	for value, want := range map[string]string{
-		"1635840.55": "1635840.55", "-123456789012.34": "-123456789012.34", "1000.1 + 0.2": "1000.3",
-		"12345.6789": "12345.6789", "1e6 / 3": "333333.33", "10 / 3": "3.33333", "null": "–", "8.4e18": "8.4e18",
+		"1635840.55": "1,635,840.55", "-123456789012.34": "-123,456,789,012.34", "1000.1 + 0.2": "1,000.3",
+		"12345.6789": "12,345.6789", "1e6 / 3": "333,333.33", "10 / 3": "3.33333", "null": "–", "8.4e18": "8.4e18",
 	} {
 		u.wantText("unit.inTable("+value+", 'number', 6)", want)
 	}

@@ -12,6 +12,8 @@ test("numbers have separators, and follow decimals", () => {
   const f = (value, unit, decimals, want) => assert.equal(valueText({ value, unit, decimals }), want);
   f(123456789, "number", undefined, "123,456,789");
   f(-1234.5678, "number", undefined, "-1,234.5678");
+  f(41174 / 3, "number", undefined, "13,725");
+  f(1635064.1 + 0.15, "number", undefined, "1,635,064.25");
   f(217.53, "number", 0, "218");
   f(1999.999, "number", 2, "2,000.00");
   f(-0.001, "number", 1, "0.0");

@@ -80,7 +80,7 @@ export function sortableTable(records, fields, state, { keepsOrder = false } = {
 
   fill();
   return el("div", { class: "instant" },
-    trouble !== "" && el("p", { class: "trouble" }, `${trouble} of ${count(records.length)} rows`,
+    trouble !== "" && el("p", { class: "trouble" }, `${count(records.length)} rows: ${trouble}`,
       el("label", { class: "soft" }, worstFirst, "Worst first")),
     el("div", { class: "scroll" },
       el("table", { tabindex: "-1", "aria-label": "Values" }, el("thead", {}, el("tr", {}, heads)), body)),

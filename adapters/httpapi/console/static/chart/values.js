@@ -22,11 +22,22 @@ export function valueText({ value, unit = "", text, decimals }, digits = 4) {
   if (isHistogram(value)) return `count ${number(Number(value.count))}, sum ${number(Number(value.sum))}`;
   if (typeof value !== "number") return "–";
   if (!Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
-  return inTable(value, unit, decimals === undefined ? digitsFor(value, unit, digits) : { decimals });
+  if (decimals !== undefined) return inTable(value, unit, { decimals });
+  return inTable(hasNoisyFraction(value, digits) ? Math.round(value) : value, unit, digitsFor(value, unit, digits));
 }
 
 /**
- * digitsFor shortens a small percentage, without making it 0: 0.065 %, 0.0002 %.
+ * hasNoisyFraction reports whether the whole part of an estimate or a mean has all digits that matter. An amount of
+ * money has few decimals, and keeps them.
+ * @param {number} value
+ * @param {number} digits
+ */
+function hasNoisyFraction(value, digits) {
+  return Math.abs(value) >= 10 ** (digits - 1) && Math.abs(Number(value.toFixed(4)) / value - 1) > 1e-13;
+}
+
+/**
+ * digitsFor shortens a small value, without making it 0: 0.0829, 0.065 %, 0.0002 %.
  * @param {number} value
  * @param {string} unit
  * @param {number} digits
@@ -34,5 +45,6 @@ export function valueText({ value, unit = "", text, decimals }, digits = 4) {
 function digitsFor(value, unit, digits) {
   const percent = Math.abs(100 * value / (wholeOf(unit) ?? NaN));
   if (percent >= 1e-9 && percent < 1e-3) return { decimals: -Math.floor(Math.log10(percent)) };
-  return percent < 1 ? digits - 2 : digits;
+  if (!Number.isNaN(percent)) return percent < 1 ? digits - 2 : digits;
+  return Math.abs(value) < 0.1 ? digits - 1 : digits;
 }
