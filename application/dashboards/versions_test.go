@@ -59,7 +59,10 @@ func TestNewerSettingsAreHiddenFromOlderReleases(t *testing.T) {
 		}
 	}
 
-	s, _ := serviceWith(t, inbound.Dashboard{Version: 2, Charts: []inbound.Chart{{Queries: "metric=up&filter=bar%3D1"}}})
+	s, _ := serviceWith(
+		t,
+		inbound.Dashboard{Version: 2, Charts: []inbound.Chart{{Queries: "metric=up&filter=bar%3D1"}}},
+	)
 	if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Version != 0 {
 		t.Errorf("Dashboard = %+v, %v, want one that older releases can open", got, err)
 	}

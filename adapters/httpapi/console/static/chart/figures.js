@@ -4,23 +4,18 @@
 /** The headings, by the names in a chart's parameter figures. */
 export const figureTitles = new Map([["last", "Last"], ["mean", "Mean"], ["min", "Min"], ["max", "Max"]]);
 
-/** @param {(number | null)[]} values */
-export function summary(values) {
-  const known = values.flatMap((value) => value ?? []);
-  if (known.length === 0) return { min: null, max: null, avg: null, last: null };
-  const min = known.reduce((a, b) => Math.min(a, b));
-  const max = known.reduce((a, b) => Math.max(a, b));
-  const avg = known.reduce((a, b) => a + b / known.length, 0);
-  return { min, max, avg: Math.min(max, Math.max(min, avg)), last: known.at(-1) }; // rounding must not move a constant
-}
-
 /**
  * figuresOf takes the mean and the minimum of totals from whole windows: an hour that has just begun is no bad hour.
  * @param {{ values: (number | null)[], additive?: boolean, partial?: number[] }} line
  * @param {number[]} times
  */
 export function figuresOf({ values, additive, partial = [] }, times) {
-  const all = summary(values);
-  const whole = additive ? summary(values.filter((_, i) => !partial.includes(times[i]))) : all;
-  return { last: all.last, max: all.max, mean: whole.avg, min: whole.min };
+  const all = /** @type {number[]} */ (values.filter((value) => value !== null));
+  if (all.length === 0) return { last: null, mean: null, min: null, max: null };
+  const whole = additive ? values.flatMap((value, i) => (partial.includes(times[i]) ? [] : value ?? [])) : all;
+  const typical = whole.length > 0 ? whole : all;
+  const max = all.reduce((a, b) => Math.max(a, b));
+  const min = typical.reduce((a, b) => Math.min(a, b));
+  const mean = typical.reduce((a, b) => a + b / typical.length, 0);
+  return { last: all.at(-1), mean: Math.min(max, Math.max(min, mean)), min, max }; // rounding must not move a constant
 }

@@ -49,6 +49,7 @@ export class Layout {
   /** @type {(Piece | null)[]} one of the bars of each time */
   #periods = [];
   #stacked;
+  #shares;
   #units;
 
   /**
@@ -58,6 +59,7 @@ export class Layout {
    */
   constructor(times, lines, { bars = false, stacked = false, shares = false }) {
     this.#stacked = stacked;
+    this.#shares = shares;
     this.#units = [...new Set(lines.map(({ unit }) => unit))];
     this.isFilled = bars || stacked;
     this.lines = this.isFilled ? [...lines].sort(stackOrder) : lines;
@@ -93,7 +95,9 @@ export class Layout {
    * @param {Line} line
    */
   tipsOf(line) {
-    return this.fills(line) ? this.piecesOf(line).map((piece) => piece?.tip ?? null) : drawnValues(line);
+    if (!this.fills(line)) return drawnValues(line);
+    const top = this.#shares ? wholeOf(line.unit) ?? 1 : Infinity; // rounded shares can add up to more than the whole
+    return this.piecesOf(line).map((piece) => piece && Math.min(top, piece.tip));
   }
 
   /**

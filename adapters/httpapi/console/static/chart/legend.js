@@ -3,7 +3,7 @@
 import { moment } from "../base/format.js";
 import { inTable } from "../base/unit.js";
 import { el, keepFocus } from "../widgets/dom.js";
-import { figureTitles, figuresOf, summary } from "./figures.js";
+import { figureTitles, figuresOf } from "./figures.js";
 import { lineMark } from "./palette.js";
 import { valueText } from "./values.js";
 
@@ -11,13 +11,13 @@ const rowsAtFirst = 200;
 const namesAtOnce = 6;
 const rowsAtOnce = 4; // of figures
 const rowMost = 38; // characters of a name and its values that fit in one row on a phone
-const columns = { name: "Series", min: "Lowest", max: "Highest", avg: "Mean of points", last: "Latest" };
+const columns = { name: "Series", min: "Lowest", max: "Highest", mean: "Mean of points", last: "Latest" };
 const numbers = Object.keys(columns).slice(1);
 
 // legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
 // first are listed until a button shows all.
 export function legend(data, chart) {
-  const rows = data.lines.map((line, index) => ({ ...summary(line.values), name: line.name, line, index }));
+  const rows = data.lines.map((line, index) => ({ ...figuresOf(line, data.times), name: line.name, line, index }));
   const long = rows.some((row) => numbers.reduce((sum, name) => sum + chart.write(row.line, row[name]).length, row.name.length) > rowMost);
   const body = el("tbody");
   const heads = Object.entries(columns).map(([by, label]) => el("th", { scope: "col" }, el("button", { type: "button", class: "plain", onclick: () => sortBy(by) }, label)));

@@ -39,7 +39,8 @@ export function editPanel(saved, board, onSave) {
   const list = el("div", { class: "view" });
 
   const edited = (zone = chart.zone) => {
-    const { view, min, max, figures, columns, own_range } = chart;
+    const { view, min, max, figures, own_range } = chart;
+    const columns = drafts.some(({ ref }) => ref !== "") ? chart.columns : ""; // they end with their queries
     const shared = {
       view, min, max, figures, columns, own_range, zone, thresholds: thresholds.read(),
       ...looks[drawing.look], ...(view === "stat" && statLooks[drawing.statLook]),
@@ -161,19 +162,20 @@ function queryFields(query, i, { suggestions, run, remove }) {
     el("div", { class: "fields" },
       grow(field("Legend", input("legend", "{{instance}}"))),
       field("Unit", unit), field("Decimals", select("decimals", decimalsChoices)),
-      (remove || query.levels !== "") && levelsButton(query, run),
+      (remove || query.levels !== "") && levelsButton(query, name("levels")),
       remove && el("button", { type: "button", class: "quiet", onclick: remove, "aria-label": label }, "Remove")));
   tieSettings(query, group, fields.querySelector("input, textarea"));
   return group;
 }
 
 // levelsButton edits the thresholds of one query of a stat or table.
-function levelsButton(draft, run) {
+function levelsButton(draft, name) {
   const onclick = () => editThresholds({ ...draft, thresholds: draft.levels }, (levels) => {
     draft.levels = levels;
-    run();
+    button.dispatchEvent(new Event("change", { bubbles: true }));
   });
-  return el("button", { type: "button", class: "quiet levels", onclick }, "Own thresholds");
+  const button = el("button", { type: "button", name, class: "quiet levels", onclick }, "Own thresholds");
+  return button;
 }
 
 // functionFields labels the controls of a draft's function and hold. The second shows only where it applies.

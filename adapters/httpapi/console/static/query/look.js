@@ -59,7 +59,7 @@ export const decimalsOf = ({ decimals = "" }) => (/^1?\d$/.test(decimals) ? Numb
 export function drawingOf(chart) {
   const { axis, min, max, thresholds } = chart;
   const boundaries = boundariesOf(parseThresholds(thresholds));
-  const shares = isStacked(chart) && chart.shares === "1";
+  const shares = isStacked(chart) && chart.shares === "1" && chart.bar === ""; // and not those of a ranking
   return { log: axis === "log", min, max, bars: hasBars(chart), stacked: isStacked(chart), shares, boundaries };
 }
 

@@ -8,8 +8,10 @@ import { looks } from "./look.js";
 /** @type {(names: string[]) => Record<string, string>} */
 const cleared = (names) => Object.fromEntries(names.map((name) => [name, ""]));
 
-export const noQuerySettings = cleared(["unit", "reduce", "mappings", "mirror", "unstacked"]);
-const noChartSettings = cleared(["shares", "merge", "text", "empty", "caption"]);
+export const noQuerySettings = cleared([
+  "unit", "decimals", "levels", "ref", "reduce", "mappings", "mirror", "unstacked",
+]);
+const noChartSettings = cleared(["shares", "merge", "text", "empty", "caption", "bar", "columns", "own_range"]);
 
 /**
  * endedOfQuery returns the parameters of a query that an edit resets.
