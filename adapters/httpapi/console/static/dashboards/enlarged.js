@@ -87,9 +87,11 @@ export class Enlargement {
       this.close();
       return;
     }
-    this.open();
     const wanted = [...parameters].filter(namesPanel);
-    this.#small = keyed.find(({ key }) => wanted.every(([name, value]) => key.get(name) === value))?.panel;
+    // While a variable has no values, as in an outage, the only repetition stands for all and says what is wrong.
+    const matches = (/** @type {URLSearchParams} */ key) =>
+      wanted.every(([name, value]) => (key.has(name) ? key.get(name) === value : name !== "nth"));
+    this.#small = keyed.find(({ key }) => matches(key))?.panel;
     if (this.#small?.saved !== this.panel?.saved) this.replace(this.#small?.saved);
     if (this.panel === undefined) {
       const name = wanted.filter(([key]) => key !== "nth").map(([, value]) => `“${value}”`).join(" for ");
@@ -99,6 +101,7 @@ export class Enlargement {
       this.panel.link.removeAttribute("href");
     }
     update(this.#links, isResolved && this.panel && linksOf(this.panel));
+    this.open();
   }
 
   /** @param {SavedChart} [chart] */
@@ -115,6 +118,7 @@ export class Enlargement {
     this.root.hidden = false;
     this.#grid.root.hidden = true;
     scrollTo(0, 0);
+    this.panel?.root.scrollIntoView({ block: "nearest" }); // on a phone, the variables fill the screen
     this.#back.focus({ preventScroll: true });
   }
 
