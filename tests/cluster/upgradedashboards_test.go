@@ -51,6 +51,10 @@ func TestUpgradeKeepsImportedDashboards(t *testing.T) {
 		if !strings.Contains(got, "needs a newer release") {
 			t.Fatalf("the release lists %s, want a notice", got)
 		}
+		got = do(http.StatusBadRequest, http.MethodPut, "/dashboards/released", `{"version":2,"charts":[]}`)
+		if !strings.Contains(got, "invalid_json") {
+			t.Errorf("a newer console's save gets %s, want the code that it explains", got)
+		}
 		var seen struct {
 			Revision int
 			Charts   []json.RawMessage

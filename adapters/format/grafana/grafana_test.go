@@ -119,6 +119,14 @@ func TestRowsAndOrder(t *testing.T) {
 		"Up* in * false", "Up* in More* true")
 }
 
+func TestUntitledPanelsAreNamedByTheirQueries(t *testing.T) {
+	result := convertPanel(t, `{"type":"stat","targets":[
+		{"expr":"a","legendFormat":"CPU"},{"expr":"sum by (host) (rate(errors_total[5m]))","legendFormat":"{{host}}"}]}`)
+	if got, want := result.Dashboard.Charts[1].Title, "CPU, errors_total"; got != want {
+		t.Errorf("title %q, want %q", got, want)
+	}
+}
+
 func TestVariables(t *testing.T) {
 	result := convert(t, `{"__inputs":[{"name":"VAR_PORT","type":"constant","value":"9100"}],"templating":{"list":[
 		{"name":"ds","type":"datasource","query":"prometheus"},

@@ -99,14 +99,17 @@ var selectedMetric = regexp.MustCompile(`([a-zA-Z_][\w:]*)[{\[]`)
 // subject names a panel without a title, for which the console would show all of its expressions.
 func (p *panel) subject() string {
 	const bytesMax = 80
-	q := p.queries[0]
-	subject := q.expression
-	if len(p.queries) == 1 && q.legend != "" && !strings.Contains(q.legend, "{{") {
-		subject = q.legend
-	} else if found := selectedMetric.FindStringSubmatch(q.expression); found != nil {
-		subject = found[1]
+	var names []string
+	for _, q := range p.queries {
+		name := q.expression
+		if q.legend != "" && !strings.Contains(q.legend, "{{") {
+			name = q.legend
+		} else if found := selectedMetric.FindStringSubmatch(q.expression); found != nil {
+			name = found[1]
+		}
+		names = append(names, name)
 	}
-	return truncate(subject, bytesMax)
+	return truncate(strings.Join(slices.Compact(names), ", "), bytesMax)
 }
 
 // transformations returns those that are enabled.
