@@ -53,6 +53,8 @@ var monitoringWrites = []string{
 	`POST /dashboards?name=imported
 {"templating":{"list":[{"name":"host","type":"query","query":"label_values(room, host)","includeAll":true}]},` +
 		`"panels":[{"type":"row","title":"$host","repeat":"host"},{"type":"stat","targets":[{"expr":"room"}]}]}`,
+	`POST /dashboards?name=partial
+{"panels":[{"type":"gauge","title":"Room","targets":[{"expr":"room"}]},{"type":"text","title":"Help"}]}`,
 	"PUT /rules/stored\nContent-Type: application/yaml\n" + storedRules,
 }
 
