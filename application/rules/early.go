@@ -33,7 +33,7 @@ func (gr *groupRunner) saveSent(ctx context.Context, at time.Time) {
 	var batch []metric.Observation
 	for key, alerts := range gr.early.alerts {
 		for _, a := range alerts {
-			state, err := stateSample(a, time.Time{}, earlyTagsOf(gr.key), key)
+			state, err := stateSample(a, earlyTagsOf(gr.key), key)
 			if err != nil {
 				continue // its labels cannot be stored, see evaluation.apply
 			}
@@ -68,7 +68,7 @@ func (gr *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time)
 	}
 	sent := newest.Time().Truncate(time.Millisecond)
 	e := early{at: sent}
-	if e.alerts, _, err = gr.alertsAt(ctx, earlyTagsOf(gr.key), metric.Timestamp(sent.UnixMicro())); err != nil {
+	if e.alerts, err = gr.alertsAt(ctx, earlyTagsOf(gr.key), metric.Timestamp(sent.UnixMicro())); err != nil {
 		return nil, err
 	}
 	if !sent.After(s.last) {

@@ -19,11 +19,8 @@ type State struct {
 	alerts    map[string]rule.Alerts // by rule key
 	series    map[string]seriesSet   // by rule key: the series that it wrote; nil if it fails and they are unknown
 	suspended map[string]*suspension // by rule key
-	noInput   map[string]time.Time   // by rule key: the last evaluation without input, see holdAlerts
 	streak    map[string]time.Time   // by rule key: since when scrape gaps affect it, see holder.held
 	down      downtime
-	overdue   downtime // the part of down in which evaluations did not run, see holder.absences
-	isLate    bool     // the evaluation began late
 	// failedAt passes the failures of a takeover to the first evaluation, which need not retry them as long.
 	failedAt map[errorClass]time.Duration
 }
@@ -48,6 +45,7 @@ type evaluation struct {
 	plan   *plan
 	before *State
 	after  *State
+	outage outage
 	began  time.Duration // monotonic
 	rules  []rule.Status
 
@@ -78,18 +76,13 @@ func (e *Evaluator) Evaluate(
 func (e *Evaluator) newEvaluation(p *plan, before *State, at time.Time, tracker *progress) *evaluation {
 	failedAt := map[errorClass]time.Duration{}
 	maps.Copy(failedAt, before.failedAt)
-	now, overdue := e.config.Clock.Now(), before.overdue
-	if !before.isLate { // Otherwise the group is behind although it stores results, so clients can push.
-		overdue = overdue.observe(&p.group, before.last, at, now)
-	}
 	return &evaluation{
 		Evaluator: e, plan: p, before: before, began: e.config.Clock.Monotonic(), written: seriesSet{},
 		rules: make([]rule.Status, len(p.keys)), progress: tracker, failedAt: failedAt,
 		after: &State{
 			last: at, alerts: map[string]rule.Alerts{}, series: map[string]seriesSet{},
-			noInput: map[string]time.Time{}, suspended: map[string]*suspension{},
-			streak: map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
-			overdue: overdue, isLate: isLate(&p.group, at, now),
+			suspended: map[string]*suspension{},
+			streak:    map[string]time.Time{}, down: e.downtimeAt(&p.group, before, at),
 		},
 	}
 }
@@ -117,7 +110,6 @@ func (v *evaluation) run(ctx context.Context) error {
 type outcome struct {
 	samples    []rule.Sample
 	alerts     rule.Alerts
-	noInput    time.Time
 	streak     time.Time
 	err        error
 	suspension *suspension   // if the rule remains suspended
@@ -135,7 +127,7 @@ func (v *evaluation) evalStage(ctx context.Context) error {
 	if v.outcomes == nil {
 		v.outcomes = make([]outcome, end-first)
 	}
-	holder := v.newHolder(&v.plan.group, v.after.last, v.after.down)
+	holder := v.newHolder(&v.plan.group, v.after.last, v.after.down, v.outage)
 	v.forEach(ctx, len(v.outcomes), func(i int) {
 		if v.outcomes[i].final {
 			return
@@ -232,49 +224,9 @@ func (v *evaluation) advanceAlerts(ctx context.Context, i int, found rule.Alerts
 	if err != nil {
 		return err
 	}
-	if o.noInput, err = v.holdAlerts(ctx, i, found, hold.Alerts); err != nil {
+	if found, err = holder.awaitClients(ctx, r, o.alerts, found, &hold); err != nil {
 		return err
 	}
-	absent, err := holder.absences(ctx, r, o.alerts, found, v.after.overdue, hold.Elapsed)
-	if err != nil {
-		return err
-	}
-	hold.Alerts = union(hold.Alerts, absent)
 	o.alerts, err = r.AdvanceExcept(hold, o.alerts, found, at, g.Limit)
 	return err
-}
-
-// recoveryMax is how long after an outage clients may take to send all of their samples again.
-const recoveryMax = 2 * time.Minute
-
-// holdAlerts adds to found the alerts that are missing only because the rule has no input at all while it catches up:
-// clients could not push samples during the outage. It skips alerts that are already held. It returns when the rule
-// last had no input.
-func (v *evaluation) holdAlerts(ctx context.Context, i int, found, held rule.Alerts) (noInput time.Time, err error) {
-	g, at := &v.plan.group, v.after.last
-	noInput = v.before.noInput[v.plan.keys[i]]
-	missing := rule.Alerts{}
-	for key, a := range v.before.alerts[v.plan.keys[i]].Without(held) {
-		if _, present := found[key]; !present && a.State != rule.Inactive && a.KeepFiringSince.IsZero() {
-			missing[key] = a
-		}
-	}
-	if len(missing) == 0 {
-		return noInput, nil
-	}
-	if g.Due(at, v.config.Clock.Now()) > 0 {
-		empty, err := v.config.Engine.HasNoInput(ctx, g, &g.Rules[i], at)
-		if err != nil {
-			return noInput, err
-		}
-		if empty {
-			noInput = at
-		}
-	}
-	if !noInput.IsZero() && at.Sub(noInput) <= recoveryMax {
-		// The client of an alert that has begun since is back.
-		maps.DeleteFunc(missing, func(_ string, a rule.Alert) bool { return a.ActiveAt.After(noInput) })
-		maps.Copy(found, missing)
-	}
-	return noInput, nil
 }

@@ -13,20 +13,21 @@ import (
 )
 
 const (
-	// chainMax is how long further gaps extend a hold. Otherwise targets that miss scrapes all the time would mute a
-	// rule.
+	// chainMax is how long further gaps or outages extend a hold. Otherwise targets that miss scrapes all the time, or
+	// a node that keeps restarting, would mute a rule.
 	chainMax = 5 * time.Minute
 	// inputsMax bounds the inputs of a rule, with those of the recording rules that it reads.
 	inputsMax = 1000
 )
 
 // holder finds the alerts that must keep their state in one evaluation of a group, because the cluster has failed to
-// scrape their series. It is safe for concurrent use.
+// scrape their series, or to accept them from clients. It is safe for concurrent use.
 type holder struct {
 	*Evaluator
 	at     time.Time // the time of the evaluation minus the query offset
-	offset time.Duration
+	group  *rule.Group
 	down   downtime
+	outage outage
 
 	mu struct { // held while the scrape log is read, so that it is read once
 		sync.Mutex
@@ -34,8 +35,8 @@ type holder struct {
 	}
 }
 
-func (e *Evaluator) newHolder(g *rule.Group, at time.Time, down downtime) *holder {
-	h := &holder{Evaluator: e, at: at.Add(-g.QueryOffset), offset: g.QueryOffset, down: down}
+func (e *Evaluator) newHolder(g *rule.Group, at time.Time, down downtime, o outage) *holder {
+	h := &holder{Evaluator: e, at: at.Add(-g.QueryOffset), group: g, down: down, outage: o}
 	h.mu.gaps = map[time.Duration]map[target.Identity][]target.Gap{}
 	return h
 }

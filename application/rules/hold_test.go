@@ -33,13 +33,11 @@ type scenario struct {
 	input    rule.Input
 	recorded bool   // the rule reads input through a recording rule
 	pushed   bool   // its series are not those of the targets
-	pushes   []span // when a client pushes the metric of input, unless there is an outage
 	instance string // the label of its alert
 	wait     time.Duration
 	finds    []span
 	outage   span                        // nothing is scraped or evaluated
 	missed   func(at time.Duration) bool // further scrapes of a
-	lag      time.Duration               // of each evaluation
 	lost     span                        // scrapes of a are not stored
 	orphaned span                        // no node that is up has target a
 	listing  error
@@ -143,7 +141,7 @@ func (s *scenario) run(t *testing.T) string {
 		if s.outage.has(now) {
 			continue
 		}
-		for ; due <= now-s.lag; due += g.Interval {
+		for ; due <= now; due += g.Interval {
 			after, statuses, err := e.Evaluate(t.Context(), g, state, s.start.Add(due))
 			if err != nil || statuses[0].Error != "" {
 				t.Fatalf("at %v: %v, %v", due, err, statuses)
@@ -154,11 +152,6 @@ func (s *scenario) run(t *testing.T) string {
 			}
 		}
 		s.scrape(t, now)
-		if slices.ContainsFunc(s.pushes, func(in span) bool { return in.has(now) }) {
-			series, _ := metric.NewSeries(s.input.Metric, metric.Tags{})
-			pushed, _ := metric.NewObservationAt(series, metric.Timestamp(s.start.Add(now+time.Second).UnixMicro()), 1)
-			s.put(pushed)
-		}
 	}
 	return strings.Join(changes, " ")
 }
@@ -196,22 +189,6 @@ func TestScrapeGapsCauseNoFalseAlerts(t *testing.T) {
 	}, "")
 	f("pushed samples catch up", &scenario{outage: outage, pushed: true, finds: []span{{7 * m, 15 * m}}, wait: m},
 		"8m0s 15m0s")
-	name, _ := metric.New("pushed")
-	absent, threshold := rule.Input{Metric: name, Range: m, DetectsAbsence: true}, rule.Input{Metric: name}
-	pushing := func(input rule.Input, finds span, wait time.Duration, pushes ...span) *scenario {
-		return &scenario{outage: outage, pushed: true, input: input, finds: []span{finds}, wait: wait, pushes: pushes}
-	}
-	f(
-		"a client is back after the outage",
-		pushing(absent, span{6 * m, 21 * m}, 0, span{0, 5 * m}, span{21 * m, end}),
-		"",
-	)
-	f("a client stays away", pushing(absent, span{6 * m, end}, 3*m, span{0, 5 * m}), "24m15s")
-	f("a client was away before", pushing(absent, span{4 * m, end}, 3*m, span{0, 3 * m}), "23m15s")
-	late := &scenario{pushed: true, input: absent, finds: []span{{20 * m, end}}, lag: 3 * m}
-	late.input.Range = 5 * m
-	f("the group is always late", late, "20m0s")
-	f("a value was high before", pushing(threshold, span{4 * m, 10 * m}, 3*m, span{0, end}), "7m0s 10m0s")
 	f("scrapes are not stored", &scenario{
 		lost: span{5 * m, 35 * m}, instance: "a",
 		finds: []span{{m, 10 * m}, {35 * m, end}},

@@ -90,7 +90,7 @@ func (gr *groupRunner) notifyEarly(ctx context.Context, now time.Time) {
 			maps.DeleteFunc(alerts[i], func(_ string, a rule.Alert) bool { return a.State == rule.Pending })
 		}
 	}
-	holder := gr.newHolder(g, at, downtime{from: gr.state.last, until: now})
+	holder := gr.newHolder(g, at, downtime{from: gr.state.last, until: now}, gr.availability.outage)
 	gr.forEach(own, len(g.Rules), func(i int) {
 		if g.Rules[i].Alert == "" || gr.state.suspensionOf(gr.plan, i) != nil {
 			return
@@ -120,25 +120,19 @@ func (gr *groupRunner) evalNow(
 	if err != nil {
 		return before // the regular evaluation will report the error
 	}
+	hold := rule.Hold{Elapsed: quietMax}
+	if hold.Alerts, _, err = holder.held(ctx, r, rule.Unsettled(before, found), time.Time{}); err != nil {
+		return before
+	}
+	if found, err = holder.awaitClients(ctx, r, before, found, &hold); err != nil {
+		return before
+	}
 	for key, a := range before {
-		if _, present := found[key]; !present && a.State == rule.Firing {
+		if _, isFound := found[key]; !isFound && a.State == rule.Firing {
 			found[key] = a
 		}
 	}
-	held, _, err := holder.held(ctx, r, rule.Unsettled(before, found), time.Time{})
-	if err != nil {
-		return before
-	}
-	overdue := holder.down
-	if gr.state.isLate { // The group is catching up, so the outage is over.
-		overdue = gr.state.overdue
-	}
-	absent, err := holder.absences(ctx, r, before, found, overdue, quietMax)
-	if err != nil {
-		return before
-	}
-	held = union(held, absent)
-	after, err := r.AdvanceExcept(rule.Hold{Alerts: held, Elapsed: quietMax}, before, found, at, gr.plan.group.Limit)
+	after, err := r.AdvanceExcept(hold, before, found, at, gr.plan.group.Limit)
 	if err != nil {
 		return before
 	}

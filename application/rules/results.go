@@ -20,7 +20,7 @@ import (
 // apply adds the outcome of a rule to the new state and to the batch.
 func (v *evaluation) apply(i int, o outcome) {
 	key := v.plan.keys[i]
-	v.after.alerts[key], v.after.series[key], v.after.noInput[key] = o.alerts, seriesSet{}, o.noInput
+	v.after.alerts[key], v.after.series[key] = o.alerts, seriesSet{}
 	v.after.streak[key] = o.streak
 	if classOf(o.err) != classFinal {
 		v.after.suspended[key] = cmp.Or(o.suspension,
@@ -39,7 +39,7 @@ func (v *evaluation) apply(i int, o outcome) {
 		v.add(i, sample, sampleTime)
 	}
 	for _, a := range o.alerts {
-		state, err := stateSample(a, o.noInput, tagsOf(v.plan.group.Key()), key)
+		state, err := stateSample(a, tagsOf(v.plan.group.Key()), key)
 		var visible []rule.Sample
 		if err == nil && a.State != rule.Inactive && o.err == nil {
 			visible, err = alertSamples(a)

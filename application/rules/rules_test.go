@@ -21,12 +21,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // world is the storage of a cluster, linearizable, and its nodes.
 type world struct {
-	inbound.Queries // nil: evaluators call only Samples
+	inbound.Queries // nil: evaluators call only Samples and Scan
 	sync.Mutex
 	random  *rand.Rand // of requests; nil: they take no time
 	draws   *rand.Rand // of what happens to the nodes
@@ -104,6 +105,13 @@ func (n *node) Samples(
 		}
 	})
 	return result, func() {}, err
+}
+
+// Scan implements inbound.Queries.
+func (w *world) Scan(req inbound.ScanRequest) inbound.Cursor {
+	w.Lock()
+	defer w.Unlock()
+	return new(samplestore.Pages(w.find(req.Selector)))
 }
 
 func (w *world) find(selector rawdata.Selector) (found []rawdata.Series) {
@@ -233,11 +241,6 @@ func (n *node) Reads(r *rule.Rule) ([]string, bool) { return []string{"steps"}, 
 
 // Inputs implements outbound.RuleEngine.
 func (engine) Inputs(*rule.Rule) []rule.Input { return nil }
-
-// HasNoInput implements outbound.RuleEngine.
-func (e engine) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
-	return false, e.request(func() {})
-}
 
 // Record implements outbound.RuleEngine.
 func (e engine) Record(

@@ -43,6 +43,8 @@ type groupRunner struct {
 	failures int
 	retried  bool          // the current evaluation has needed a retry
 	pace     time.Duration // average duration of the evaluations that needed no retry
+
+	availability availability
 }
 
 func newGroupRunner(e *Evaluator, key rule.Key) *groupRunner {
@@ -107,6 +109,7 @@ func (gr *groupRunner) runStep(ctx context.Context) (wait time.Duration) {
 	next := gr.mu.plan
 	gr.mu.Unlock()
 	gr.progress.begin(gr.config.Clock.Monotonic())
+	gr.availability.beginStep(gr.config.Clock.Monotonic())
 	err := panics.Catch(func() (err error) {
 		gr.switchPlan(next)
 		gr.markStale(ctx)
@@ -114,6 +117,7 @@ func (gr *groupRunner) runStep(ctx context.Context) (wait time.Duration) {
 		return err
 	})
 	gr.progress.end(err)
+	gr.availability.endStep(gr.config.Clock.Monotonic(), err)
 	if err == nil || ctx.Err() != nil || errors.Is(err, errNoOwner) || errors.Is(err, errUnsynchronized) {
 		gr.failures = 0
 		return wait
@@ -172,8 +176,12 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			gr.scheduleStale()
 			gr.reset()
 		}
-		if gr.config.Leaders.Leader(gr.shard).IsZero() {
+		leader := gr.config.Leaders.Leader(gr.shard)
+		if leader.IsZero() {
 			return recheck, errNoOwner
+		}
+		if leader.String() != gr.config.Node { // It knows whether the cluster was down, or only this node.
+			gr.availability.isUp = true
 		}
 		return recheck, nil
 	}
@@ -206,6 +214,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			return 0, err
 		}
 	}
+	gr.noteOutage(ctx, gr.config.Clock.Now())
 	gr.notifyEarly(ctx, now)
 	if gr.current == nil {
 		due := gr.due(now)
@@ -215,6 +224,7 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 		gr.current = gr.newEvaluation(gr.plan, gr.state, due, &gr.progress)
 		gr.retried = false
 	}
+	gr.current.outage = gr.availability.outage
 	if err := gr.current.run(ctx); err != nil {
 		gr.retried = gr.retried || ctx.Err() == nil // A long evaluation takes several steps.
 		return 0, err
@@ -245,6 +255,9 @@ func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) (*State, err
 	state, err := gr.resume(ctx, gr.plan, last)
 	if err != nil || !hasAlerts(&gr.plan.group) {
 		return state, err
+	}
+	if err := gr.restoreOutage(ctx, last, now); err != nil {
+		return nil, err
 	}
 	return gr.restoreSent(ctx, state, now)
 }

@@ -77,7 +77,7 @@ func (d downtime) oldest(at time.Time) time.Time {
 	return at.Add(-logLookback)
 }
 
-// scrapeGaps returns the gaps that may matter at a time, by target.
+// scrapeGaps returns the gaps that may matter at a time. It has an entry for each target.
 func (e *Evaluator) scrapeGaps(
 	ctx context.Context, at time.Time, down downtime,
 ) (map[target.Identity][]target.Gap, error) {
@@ -108,6 +108,7 @@ func (e *Evaluator) scrapeGaps(
 	})
 	gaps := map[target.Identity][]target.Gap{}
 	for id, log := range logs {
+		gaps[id] = nil
 		for _, gap := range target.Gaps(log, now) {
 			if gap.Open {
 				gap.Until = down.end(gap)

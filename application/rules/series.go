@@ -28,6 +28,8 @@ const (
 	ruleTag  = "__rule__"
 	// earlyTag replaces groupTag in the state of alerts that come from an early notification.
 	earlyTag = "__early__"
+	// outageTag replaces groupTag in the record of the last outage.
+	outageTag = "__outage__"
 )
 
 // newSeries returns the series of a metric with labels. Labels with an empty value are omitted.
@@ -59,6 +61,11 @@ func earlyTagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: earlyTag, Value: k.Name}}
 }
 
+// outageTagsOf is tagsOf for the record of the last outage.
+func outageTagsOf(k rule.Key) []metric.Tag {
+	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: outageTag, Value: k.Name}}
+}
+
 // journalOf returns the series that records a group's evaluations.
 func journalOf(k rule.Key) (metric.Series, error) {
 	return newSeries(rule.JournalName, nil, tagsOf(k)...)
@@ -78,20 +85,19 @@ func alertSamples(a rule.Alert) ([]rule.Sample, error) {
 	}, err
 }
 
-// stateSample encodes what another node needs to continue an alert: its timestamps, and that of State.noInput.
-func stateSample(a rule.Alert, noInput time.Time, group []metric.Tag, key string) (rule.Sample, error) {
+// stateSample encodes what another node needs to continue an alert: its timestamps.
+func stateSample(a rule.Alert, group []metric.Tag, key string) (rule.Sample, error) {
 	series, err := newSeries(rule.StateName, a.Labels, append(group, metric.Tag{Key: ruleTag, Value: key})...)
-	return rule.Sample{Series: series, Values: timesOf(a, noInput)}, err
+	return rule.Sample{Series: series, Values: timesOf(a)}, err
 }
 
-// alertTimes is the number of samples that the timestamps of an alert take.
-const alertTimes = 5
+// alertTimes is the number of samples that the timestamps of an alert take. Older releases may add a fifth.
+const alertTimes = 4
 
-// timesOf returns ActiveAt, FiredAt, ResolvedAt, KeepFiringSince and noInput in Unix microseconds, without trailing
-// zeros.
-func timesOf(a rule.Alert, noInput time.Time) []float64 {
+// timesOf returns ActiveAt, FiredAt, ResolvedAt and KeepFiringSince in Unix microseconds, without trailing zeros.
+func timesOf(a rule.Alert) []float64 {
 	var values []float64
-	for i, at := range [alertTimes]time.Time{a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince, noInput} {
+	for i, at := range [alertTimes]time.Time{a.ActiveAt, a.FiredAt, a.ResolvedAt, a.KeepFiringSince} {
 		if !at.IsZero() {
 			for len(values) < i {
 				values = append(values, 0)
@@ -103,7 +109,7 @@ func timesOf(a rule.Alert, noInput time.Time) []float64 {
 }
 
 // parseAlert is the inverse of stateSample.
-func parseAlert(series metric.Series, values []float64) (a rule.Alert, noInput time.Time, key string) {
+func parseAlert(series metric.Series, values []float64) (a rule.Alert, key string) {
 	a.Labels = map[string]string{}
 	tags := series.Tags()
 	for i := range tags.Len() {
@@ -115,7 +121,7 @@ func parseAlert(series metric.Series, values []float64) (a rule.Alert, noInput t
 			a.Labels[tag.Key] = tag.Value
 		}
 	}
-	for i, at := range [alertTimes]*time.Time{&a.ActiveAt, &a.FiredAt, &a.ResolvedAt, &a.KeepFiringSince, &noInput} {
+	for i, at := range [alertTimes]*time.Time{&a.ActiveAt, &a.FiredAt, &a.ResolvedAt, &a.KeepFiringSince} {
 		if i < len(values) && (i == 0 || values[i] != 0) { // ActiveAt is always set
 			*at = time.UnixMicro(int64(values[i])).UTC()
 		}
@@ -128,5 +134,5 @@ func parseAlert(series metric.Series, values []float64) (a rule.Alert, noInput t
 	default:
 		a.State = rule.Pending
 	}
-	return a, noInput, key
+	return a, key
 }

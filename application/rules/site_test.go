@@ -154,11 +154,6 @@ func (s switched) Inputs(*rule.Rule) (inputs []rule.Input) {
 	return inputs
 }
 
-// HasNoInput implements outbound.RuleEngine.
-func (s switched) HasNoInput(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error) {
-	return false, nil
-}
-
 // Record implements outbound.RuleEngine.
 func (s switched) Record(context.Context, *rule.Group, *rule.Rule, time.Time) ([]rule.Sample, error) {
 	return nil, fault.New(fault.Unprocessable, "record", "there are only alerts")

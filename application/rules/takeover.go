@@ -127,8 +127,7 @@ const resumeMax = stepMax / 2
 func (e *Evaluator) resume(ctx context.Context, p *plan, last time.Time) (*State, error) {
 	s := &State{last: last, series: map[string]seriesSet{}}
 	var err error
-	if s.alerts, s.noInput, err = e.alertsAt(ctx, tagsOf(p.group.Key()),
-		metric.Timestamp(last.UnixMicro())); err != nil {
+	if s.alerts, err = e.alertsAt(ctx, tagsOf(p.group.Key()), metric.Timestamp(last.UnixMicro())); err != nil {
 		return nil, err
 	}
 	sets := make([]seriesSet, len(p.keys))
@@ -195,19 +194,19 @@ func (e *Evaluator) reevaluate(
 	return errs
 }
 
-// alertsAt returns the alerts that were stored at a timestamp, and when rules last had no input, by rule key.
+// alertsAt returns the alerts that were stored at a timestamp, by rule key.
 func (e *Evaluator) alertsAt(
 	ctx context.Context, tags []metric.Tag, at metric.Timestamp,
-) (alerts map[string]rule.Alerts, noInput map[string]time.Time, err error) {
-	alerts, noInput = map[string]rule.Alerts{}, map[string]time.Time{}
+) (alerts map[string]rule.Alerts, err error) {
+	alerts = map[string]rule.Alerts{}
 	err = e.read(ctx, tags, rule.StateName, false, at, at+alertTimes-1, func(s rawdata.Series) {
-		a, missed, key := parseAlert(s.Series, valuesOf(s))
+		a, key := parseAlert(s.Series, valuesOf(s))
 		if alerts[key] == nil {
 			alerts[key] = rule.Alerts{}
 		}
-		alerts[key][rule.LabelsKey(a.Labels)], noInput[key] = a, missed
+		alerts[key][rule.LabelsKey(a.Labels)] = a
 	})
-	return alerts, noInput, err
+	return alerts, err
 }
 
 // recordedSeries returns the series that a recording rule wrote in an evaluation, so that those that end get stale
@@ -247,7 +246,7 @@ func alertSeries(alerts rule.Alerts) seriesSet {
 func (e *Evaluator) restoreAnnotations(ctx context.Context, p *plan, i int, alerts rule.Alerts, last time.Time) error {
 	found := map[time.Time]rule.Alerts{}
 	for key, a := range alerts {
-		times := []time.Time{last, a.ActiveAt} // the latter if there has been no input since, see holdAlerts
+		times := []time.Time{last, a.ActiveAt} // the latter if it is held
 		if !a.KeepFiringSince.IsZero() {
 			times[0] = a.KeepFiringSince.Add(-p.group.Interval)
 		} else if !a.ResolvedAt.IsZero() {

@@ -25,8 +25,6 @@ type RuleEngine interface {
 	// Alert returns what r, an alerting rule of g, finds: with labels, annotations and values, but without states and
 	// times. Errors are as those of Record.
 	Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (rule.Alerts, error)
-	// HasNoInput reports whether none of what r selects has a sample as of a time, so that it could find nothing.
-	HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error)
 	// Inputs returns the selectors of r's expression. It omits those with the modifier @, and those that cannot be
 	// evaluated.
 	Inputs(r *rule.Rule) []rule.Input

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -60,36 +59,4 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 		alerts[key] = a
 	}
 	return alerts, nil
-}
-
-// HasNoInput implements outbound.RuleEngine.
-func (e *Engine) HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error) {
-	expression, err := e.parser.ParseExpr(r.Expression)
-	if err != nil {
-		return false, err
-	}
-	var queries []string
-	parser.Inspect(expression, func(node parser.Node, path []parser.Node) error {
-		switch n := node.(type) {
-		case *parser.MatrixSelector:
-			queries = append(queries, "group(last_over_time("+n.String()+"))")
-		case *parser.VectorSelector:
-			if len(path) == 0 || !isRange(path[len(path)-1]) {
-				queries = append(queries, "group("+n.String()+")")
-			}
-		}
-		return nil
-	})
-	for _, query := range queries {
-		found, err := e.config.Querier.Vector(ctx, query, at.Add(-g.QueryOffset))
-		if err != nil || len(found) > 0 {
-			return false, err
-		}
-	}
-	return len(queries) > 0, nil
-}
-
-func isRange(node parser.Node) bool {
-	_, is := node.(*parser.MatrixSelector)
-	return is
 }

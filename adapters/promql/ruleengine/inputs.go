@@ -45,6 +45,7 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 		return in, false
 	}
 	in.Offset = selector.OriginalOffset
+	in.Monotonic = isMonotonic(path)
 	inSubquery := false
 	for i, ancestor := range path {
 		switch n := ancestor.(type) {
@@ -62,6 +63,52 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 		}
 	}
 	return in, setMatchers(&in, selector.LabelMatchers) == nil
+}
+
+// The functions and operators whose result further samples can only raise, or only lower. Sums are assumed to have no
+// negative terms.
+var (
+	rising = []string{
+		"sum", "count", "max", "sum_over_time", "count_over_time", "max_over_time", "increase", "rate", "changes",
+		"resets",
+	}
+	falling = []string{"min", "min_over_time"}
+)
+
+// isMonotonic computes rule.Input.Monotonic from the ancestors of a selector, outermost first.
+func isMonotonic(path []parser.Node) bool {
+	var allowed []string
+	for _, ancestor := range path {
+		switch n := ancestor.(type) {
+		case *parser.BinaryExpr:
+			number, hasNumber := n.RHS.(*parser.NumberLiteral)
+			switch {
+			case n.Op == parser.LOR && len(parser.ExtractSelectors(n.RHS)) > 0: // unlike "or vector(0)"
+			case !hasNumber || n.ReturnBool:
+				return false
+			case (n.Op == parser.MUL || n.Op == parser.DIV) && number.Val > 0:
+			case !n.Op.IsComparisonOperator() || slices.Equal(allowed, falling):
+				return false
+			case n.Op == parser.GTR || n.Op == parser.GTE:
+				allowed = rising
+			case n.Op == parser.LSS || n.Op == parser.LTE:
+				allowed = falling
+			default:
+				allowed = nil
+			}
+		case *parser.AggregateExpr:
+			if !slices.Contains(allowed, n.Op.String()) {
+				return false
+			}
+		case *parser.Call:
+			if n.Func.Name != "last_over_time" && !slices.Contains(allowed, n.Func.Name) {
+				return false
+			}
+		case *parser.UnaryExpr:
+			return false
+		}
+	}
+	return true
 }
 
 // setMatchers sets which series an input selects.

@@ -175,3 +175,17 @@ func TestInputsThatDetectAbsence(t *testing.T) {
 		}
 	}
 }
+
+func TestMonotonicInputs(t *testing.T) {
+	for expression, want := range map[string]bool{
+		`a > 1`: true, `a == 0`: true, `sum(rate(a[1m])) * 8 > 1`: true, `count(a == 0) > 2`: true,
+		`min without () (min_over_time(a[2m]) or a) < 1`: true, `max_over_time(sum(a)[2m:10s]) >= 1`: true,
+		`sum(a) < 1`: false, `avg(a) > 1`: false, `count(a) != 3`: false, `a / b > 1`: false, `absent(a)`: false,
+		`a unless b`: false, `(a or vector(0)) < 1`: false, `-sum(a) > 1`: false, `sum(a) * -1 > 1`: false,
+		`count(sum(a) < 1) > 0`: false, `time() - a > 60`: false,
+	} {
+		if got := newEngine(nil).Inputs(&rule.Rule{Expression: expression})[0].Monotonic; got != want {
+			t.Errorf("%s: %v, want %v", expression, got, want)
+		}
+	}
+}

@@ -64,7 +64,7 @@ func (r *Rule) Advance(before, found Alerts, at time.Time, limit int) (Alerts, e
 		case a.State == Firing:
 			a.State, a.ResolvedAt = Inactive, at
 			after[key] = a
-		case a.State == Inactive && at.Sub(a.ResolvedAt) <= resolvedRetention:
+		case a.State == Inactive && at.Sub(a.ResolvedAt) < resolvedRetention:
 			after[key] = a
 		}
 	}
@@ -95,17 +95,23 @@ func Unsettled(before, found Alerts) Alerts {
 type Hold struct {
 	Alerts  Alerts
 	Elapsed time.Duration // since the previous evaluation
+	// Deferred are pending alerts that are held as well, but for which the elapsed time counts.
+	Deferred Alerts
 }
 
 // AdvanceExcept is Advance for all alerts but the held ones. Those neither start nor resolve, and the elapsed time does
 // not count towards For and KeepFiringFor.
 func (r *Rule) AdvanceExcept(hold Hold, before, found Alerts, at time.Time, limit int) (Alerts, error) {
-	if len(hold.Alerts) == 0 {
+	if len(hold.Alerts) == 0 && len(hold.Deferred) == 0 {
 		return r.Advance(before, found, at, limit)
 	}
-	after, err := r.Advance(before.Without(hold.Alerts), found.Without(hold.Alerts), at, limit)
+	others := func(a Alerts) Alerts { return a.Without(hold.Alerts).Without(hold.Deferred) }
+	after, err := r.Advance(others(before), others(found), at, limit)
 	if err != nil {
 		return before, err
+	}
+	for key := range hold.Deferred {
+		after[key] = before[key]
 	}
 	for key := range hold.Alerts {
 		a, known := before[key]

@@ -31,6 +31,8 @@ type Input struct {
 	SpansGaps bool
 	// DetectsAbsence is set below absent and absent_over_time, and in a rule that compares with time().
 	DetectsAbsence bool
+	// Monotonic is set if missing samples cannot be the reason that the rule selects a series, as in sum(x) > 1.
+	Monotonic bool
 }
 
 // Through converts inner, an input of the recording rule that writes in at the given interval, into an input of the
@@ -41,6 +43,7 @@ func (in Input) Through(inner Input, interval time.Duration) Input {
 	inner.Delay += in.Delay + interval
 	inner.DetectsAbsence = inner.DetectsAbsence || in.DetectsAbsence
 	inner.SpansGaps = inner.SpansGaps && in.Range == 0
+	inner.Monotonic = false
 	return inner
 }
 

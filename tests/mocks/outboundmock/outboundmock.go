@@ -5162,45 +5162,6 @@ func (c *MockRuleEngineAlertCall) DoAndReturn(f func(context.Context, *rule.Grou
 	return c
 }
 
-// HasNoInput mocks base method.
-func (m *MockRuleEngine) HasNoInput(ctx context.Context, g *rule.Group, r *rule.Rule, at time.Time) (bool, error) {
-	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "HasNoInput", ctx, g, r, at)
-	ret0, _ := ret[0].(bool)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
-}
-
-// HasNoInput indicates an expected call of HasNoInput.
-func (mr *MockRuleEngineMockRecorder) HasNoInput(ctx, g, r, at any) *MockRuleEngineHasNoInputCall {
-	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "HasNoInput", reflect.TypeOf((*MockRuleEngine)(nil).HasNoInput), ctx, g, r, at)
-	return &MockRuleEngineHasNoInputCall{Call: call}
-}
-
-// MockRuleEngineHasNoInputCall wrap *gomock.Call
-type MockRuleEngineHasNoInputCall struct {
-	*gomock.Call
-}
-
-// Return rewrite *gomock.Call.Return
-func (c *MockRuleEngineHasNoInputCall) Return(arg0 bool, arg1 error) *MockRuleEngineHasNoInputCall {
-	c.Call = c.Call.Return(arg0, arg1)
-	return c
-}
-
-// Do rewrite *gomock.Call.Do
-func (c *MockRuleEngineHasNoInputCall) Do(f func(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error)) *MockRuleEngineHasNoInputCall {
-	c.Call = c.Call.Do(f)
-	return c
-}
-
-// DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockRuleEngineHasNoInputCall) DoAndReturn(f func(context.Context, *rule.Group, *rule.Rule, time.Time) (bool, error)) *MockRuleEngineHasNoInputCall {
-	c.Call = c.Call.DoAndReturn(f)
-	return c
-}
-
 // Inputs mocks base method.
 func (m *MockRuleEngine) Inputs(r *rule.Rule) []rule.Input {
 	m.ctrl.T.Helper()

@@ -1,0 +1,165 @@
+package promql
+
+import (
+	"context"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
+	"github.com/raftmetrics/raftmetrics/application/rules"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/samplestore"
+	"github.com/raftmetrics/raftmetrics/tests/support/senders"
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
+
+// site runs the evaluators of a cluster on the samples of a fleet. Use it in a synctest bubble.
+type site struct {
+	*store
+	outbound.RuleObserver
+	t        *testing.T
+	registry *rules.Registry
+	queue    senders.Queue
+	valuesOf func(senders.Sample) map[string]float64 // by metric
+	// queryTime passes between a query and its result.
+	queryTime time.Duration
+
+	mu struct {
+		sync.Mutex
+		leader string
+		// By the name and host of an alert:
+		pages    map[string][]time.Time
+		resolved map[string]time.Time
+		firedAt  map[string]time.Time
+	}
+}
+
+func newSite(t *testing.T, groups ...rule.Group) *site {
+	t.Helper()
+	s := &site{t: t, registry: rules.NewRegistry(), store: open(t, memory.New(memory.Options{}), nil)}
+	s.calm = true
+	s.mu.pages = map[string][]time.Time{}
+	s.mu.resolved = map[string]time.Time{}
+	s.mu.firedAt = map[string]time.Time{}
+	s.registry.Set("files", groups)
+	return s
+}
+
+// start starts a node.
+func (s *site) start(name string) (stop func()) {
+	query := vectors(promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute}), s.store)
+	env := ruleEnv{query: func(ctx context.Context, text string, at time.Time) (promql.Vector, error) {
+		defer time.Sleep(s.queryTime)
+		return query(ctx, text, at)
+	}}
+	n := siteNode{site: s, name: name}
+	evaluator := rules.New(rules.Config{
+		Node: name, Registry: s.registry, Shards: s.shards, Ownership: n, Leaders: s, Clock: n, Timer: n,
+		Engine:   ruleengine.New(ruleengine.Config{Querier: env, Labels: env, ExternalURL: &url.URL{}}),
+		Recorder: n, Queries: s, Notifier: s, Observer: s,
+	})
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = evaluator.Run(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	s.t.Cleanup(stop)
+	return stop
+}
+
+// elect makes a node the leader, or none.
+func (s *site) elect(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.leader = name
+}
+
+// runUntil stores the samples as they arrive.
+func (s *site) runUntil(end time.Time) {
+	for _, sample := range s.queue.Take(end) {
+		time.Sleep(time.Until(sample.Arrives))
+		synctest.Wait()
+		app := s.AppenderV2(s.t.Context())
+		for name, value := range s.valuesOf(sample) {
+			series := labels.FromStrings("__name__", name, "host", sample.Host.Name)
+			_, err := app.Append(0, series, 0, sample.At.UnixMilli(), value, nil, nil, storage.AppendV2Options{})
+			if err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		if err := app.Commit(); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	time.Sleep(time.Until(end))
+	synctest.Wait()
+}
+
+func (s *site) Scan(req inbound.ScanRequest) inbound.Cursor {
+	query, errQuery := rawdata.NewQuery(req.Selector)
+	result, _, err := s.Samples(context.Background(), inbound.SamplesRequest{Query: query})
+	if errQuery != nil || err != nil {
+		s.t.Error(errQuery, err)
+		return &samplestore.Pages{}
+	}
+	return new(samplestore.Pages(result[0]))
+}
+
+func (s *site) Leader(shard.ID) cluster.NodeID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id, _ := cluster.NewNodeID(s.mu.leader)
+	return id
+}
+
+func (s *site) Notify(_ rule.Group, _ time.Time, alerts []rule.Alert) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range alerts {
+		name := strings.TrimSpace(a.Labels["alertname"] + " " + a.Labels["host"])
+		switch isKnown := a.FiredAt.Equal(s.mu.firedAt[name]); {
+		case a.State == rule.Firing && !isKnown:
+			s.mu.firedAt[name] = a.FiredAt
+			s.mu.pages[name] = append(s.mu.pages[name], time.Now())
+		case a.State == rule.Inactive && isKnown:
+			s.mu.resolved[name] = a.ResolvedAt
+		}
+	}
+}
+
+func (*site) Evaluated(rule.GroupStatus) {}
+
+func (s *site) TaskFailed(action string, err error) { s.t.Error(action, err) }
+
+type siteNode struct {
+	states.SoleOwner
+	states.Clock
+	inbound.Recorder
+	site *site
+	name string
+}
+
+func (n siteNode) Owns(task ownership.Task) bool { return n.site.Leader(task.Shard).String() == n.name }
+
+func (n siteNode) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+	n.site.mu.Lock()
+	defer n.site.mu.Unlock()
+	return recorder{to: n.site.store}.Record(ctx, req)
+}
