@@ -33,7 +33,7 @@ var panelConditions = map[string]map[string]string{
 	"Probes": {
 		"Succeeding": "== 0", "Failing": ">= 1", "Not probed": "> 0", "Slowest": "> 500 ms",
 		"Certificate expires in": "< 7 d", "Success": "< 90%", "Duration, peak": "> 500 ms",
-		"Availability in this time range": "< 99%", "Certificates expire in": "< 7 d",
+		"Availability in this time range": "< 99.9%", "Certificates expire in": "< 7 d",
 	},
 	"Cluster": {
 		"Nodes alive": "<= 2", "Shards unavailable": "> 0", "Shards under-replicated": "> 0", "Active series": "> 20k",
@@ -106,17 +106,24 @@ func scenarios() (all []scenario) {
 var shortAlerts = []string{"Hosts: Filesystem used", "gauge: a peak is ignored", "counter: one crosses"}
 
 // TestChartAlerts makes a rule of every chart, and lets the rule engine judge them all on one incident that begins
-// between two evaluations. With -short it takes few charts, and shortens the editor's default interval.
+// between two evaluations. With -short it takes few charts, and a group with a short interval, whose query_offset
+// spares the rules their wait for late samples.
 func TestChartAlerts(t *testing.T) {
 	group := &rule.Group{File: "api/console", Name: "default", Interval: time.Minute}
 	if testing.Short() {
 		group.Interval = 4 * time.Second
+		group.QueryOffset = time.Minute
 	}
 	hook := newWebhook(t)
 	u := open(t, serve(t, "ALERT_WEBHOOK_URL="+hook.url).URL)
 	w := &world{scrape: group.Interval / 4, counts: map[string]float64{}}
-	w.next = time.Now().Add(-80 * w.scrape).Truncate(w.scrape)
-	w.writeUntil(u, time.Now())
+	w.next = time.Now().Add(-80*w.scrape - group.QueryOffset).Truncate(w.scrape)
+	w.writeUntil(u, time.Now().Add(-group.QueryOffset))
+	if testing.Short() {
+		u.ruleRequest(http.MethodPut, "/rules/console", fmt.Sprintf(
+			"groups: [{name: default, interval: %v, query_offset: %v, rules: [{record: one, expr: vector(1)}]}]",
+			group.Interval, group.QueryOffset))
+	}
 	writeEvents(u)
 
 	var all []scenario
@@ -130,11 +137,8 @@ func TestChartAlerts(t *testing.T) {
 	name := func(i int) string { return fmt.Sprintf("Chart%02d", i) }
 	pendingFor := fmt.Sprintf("%.0fs", group.Interval.Seconds())
 	for i, s := range all {
-		w.writeUntil(u, time.Now().Add(w.scrape))
+		w.writeUntil(u, time.Now().Add(w.scrape-group.QueryOffset))
 		u.alertOn(s.chartAlert, name(i))
-		if testing.Short() && i == 0 {
-			u.write("[name=interval]", group.Interval.String())
-		}
 		if s.pending == atOnce {
 			u.write("[name=for]", pendingFor)
 		}
@@ -150,9 +154,9 @@ func TestChartAlerts(t *testing.T) {
 
 	quiet := group.Slot(time.Now().Add(w.scrape)).Add(group.Interval) // an evaluation of all rules
 	due := quiet.Add(group.Interval)
-	w.incident = quiet.Truncate(w.scrape).Add(w.scrape)
-	w.writeUntil(u, due.Add(3*group.Interval))
-	u.awaitEvaluation(due.Add(group.Interval))
+	w.incident = quiet.Truncate(w.scrape).Add(w.scrape - group.QueryOffset)
+	w.writeUntil(u, due.Add(4*group.Interval))
+	u.awaitEvaluation(due.Add(2 * group.Interval))
 
 	var table strings.Builder
 	columns := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
@@ -164,6 +168,9 @@ func TestChartAlerts(t *testing.T) {
 		}
 		if s.pending != never {
 			since = due.Add(group.Interval)
+		}
+		if strings.Contains(u.ruleRequest(http.MethodGet, "/api/v1/rules?rule_name[]="+name(i), ""), "offset 1m") {
+			since = since.Add(time.Minute)
 		}
 		got := hook.await(t, name(i), want)
 		_, _ = fmt.Fprintf(columns, "\n%s\t%s %s\t%d\t%d\t", s.title, s.condition, s.pending, want, len(got))

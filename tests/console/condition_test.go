@@ -232,6 +232,9 @@ func previewDrawsEvaluations(t *testing.T, u *user) {
 	u.see("Would not have fired", "A range of 1 s is shorter than the 1 min")
 	u.write("[name=expr]", "sum_over_time(blip[1m])")
 	u.press(kb.Enter)
+	u.see("Would have fired 1 alert", "A range of 1 min is too short for samples that arrive up to a minute late")
+	u.write("[name=expr]", "sum_over_time(blip[1m] offset 1m)")
+	u.press(kb.Enter)
 	u.see("Would have fired 1 alert")
 	u.await("document.querySelector('.verdict .alarm') === null")
 }

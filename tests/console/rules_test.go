@@ -49,6 +49,8 @@ func TestRules(t *testing.T) {
 	u.run("the condition of a chart", conditionOfChart)
 	u.run("a reopened rule has its condition", reopenedRules)
 	u.run("the rules of released consoles reopen unchanged", releasedRules)
+	u.run("an update keeps the alerts", updateKeepsAlerts)
+	u.run("the rule of an imported panel", importedPanelRules)
 	u.run("thresholds in percent", thresholdsInPercent)
 	u.run("orders with plain dates", datedOrders)
 	u.run("slow gauges", slowGauges)

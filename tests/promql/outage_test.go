@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/tests/support/docpage"
 	"github.com/raftmetrics/raftmetrics/tests/support/senders"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // grace is the time that the manual gives clients after an outage.
@@ -29,7 +30,6 @@ func (d disruption) rejectsWrites() bool { return d.length > 2*time.Second }
 
 func TestFleetThroughOutages(t *testing.T) {
 	t.Parallel()
-	t.Logf("seed %d", seed)
 	for _, d := range []disruption{
 		{name: "reboot", length: 110 * time.Second, times: 1, reboots: true},
 		{name: "reboot between two evaluations", length: 50 * time.Second, times: 1, reboots: true},
@@ -117,7 +117,9 @@ func (d disruption) check(t *testing.T, interval time.Duration) {
 	from, until := outages[0].From, outages[d.times-1].Until
 	end := until.Add(5 * time.Minute)
 
-	fleet := senders.New(seed, start, 4, senders.Kinds...)
+	fleetSeed := testseed.Get()
+	t.Logf("SEED=%d", fleetSeed)
+	fleet := senders.New(fleetSeed, start, 4, senders.Kinds...)
 	dies, heats, cools := fleet.Hosts[0], fleet.Hosts[1], fleet.Hosts[2]
 	dies.Name, dies.Leaves = "dies", from
 	heats.Name, heats.Backoff = "heats", 0
@@ -188,7 +190,10 @@ func TestOutagesEndWaiting(t *testing.T) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t, rule.Group{File: "f", Name: "g", Interval: 10 * time.Second, Rules: []rule.Rule{
-				silentHostRule(t), {Alert: "Hot", Expression: `system_uptime{host="telegraf-1"} > 0`, For: 6 * time.Minute},
+				silentHostRule(
+					t,
+				),
+				{Alert: "Hot", Expression: `system_uptime{host="telegraf-1"} > 0`, For: 6 * time.Minute},
 			}})
 			fleet := senders.New(seed, time.Now(), 2, senders.Telegraf)
 			from := time.Now().Add(3 * time.Minute)

@@ -18,6 +18,8 @@ interface Query {
   reduce: string;
   /** The minimum step of an imported panel. */
   step: string;
+  /** The variables whose All the expression has as a fixed list; see allvalues.js. */
+  listed: string;
   /** "1" scales a stack to 100 %, and gives a ranking the shares of its total. */
   shares: string;
   decimals: string;
@@ -143,6 +145,8 @@ interface Values extends Array<string> {
   text?: string;
   /** For each repetition of a panel or row. */
   each?: Values[];
+  /** Set if these are all the values that the query of this variable finds today. */
+  allOf?: Variable;
   /** Why the values are unknown. */
   failure?: Error;
 }

@@ -38,7 +38,6 @@ test("with a pending time, a rule on each series compares what it did in earlier
   };
   f("", 0, "x > 5");
   f("last", 90 * minute, "last_over_time(x[90m]) > 5");
-  f("avg", 60 * minute, "avg_over_time(x[1h]) > 5");
   f("avg", 5000, "last_over_time((avg_over_time(x[5s]))[5m:1s]) > 5");
 });
 
@@ -48,4 +47,27 @@ test("an expression that was edited in its file is not taken apart", () => {
   assert.equal(read("max without () (max_over_time(x[2m]) or x)").chart.expr, "x");
   assert.equal(read("max without () (max_over_time(x[2m]) or y)"), undefined);
   assert.equal(read("max without (a) (max_over_time(x[2m]) or x)"), undefined);
+});
+
+test("only a rule that late samples can mislead waits for them", () => {
+  const f = (want, expr, operator, timing, more) => {
+    const text = writeCondition({ kind: "series", unit: "number", step: 15000, ...more },
+      { expr, operator, threshold: 5 }, { interval: minute, pendingFor: 0, ...timing });
+    assert.equal(text.endsWith(", offset 1m"), want, text);
+  };
+  const [pending, brief] = [{ pendingFor: minute }, { interval: 10_000, pendingFor: 20_000 }];
+  const samples = (delay, reducer, range) => ({ kind: "samples", samples: { hold: 5 * minute, delay, reducer, range } });
+  f(false, 'sum by (a) (rate(x{a!="-"}[1m])) * 8', ">");
+  f(true, "sum(rate(x[1m]))", "<");
+  f(true, "sum(rate(x[1m]))", ">", pending);
+  f(false, "sum(rate(x[1m]))", "<", { queryOffset: minute });
+  f(true, "1 - rate(x[1m])", ">");
+  f(true, "rate(x[1m]) / rate(y[1m])", ">");
+  f(false, "min(min_over_time(x[10s]))", "<");
+  f(false, "x / y", "<", pending);
+  f(true, "x / y", "<", brief);
+  f(false, "up and on (job) present_over_time(x[1h])", "==", brief);
+  f(false, "sum(sum_over_time(x[1d]))", "<", pending, { kind: "totals" });
+  f(false, "x", "<", brief, samples(3600 * minute, "last", 2160 * minute));
+  f(true, "x", "<", pending, samples(minute, "avg", 60 * minute)); // it may hold only one sample
 });

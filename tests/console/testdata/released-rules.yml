@@ -1,7 +1,8 @@
-# Rules as the console of 34d7c841 saves them. The last has the form of cb5d82e3, without a comment.
+# Rules as released consoles save them.
 groups:
   - name: default
     rules:
+      # 34d7c841
       - alert: Gauge
         expr: 'max_over_time((fill_ratio)[2m:15s]) > 0.8 # chart of series, unit ratio, step 15s'
         annotations:
@@ -27,5 +28,19 @@ groups:
         expr: 'max_over_time((fill_ratio/fill_ratio)[2m:15s]) > 0.8 # chart of series, unit number, step 15s'
         annotations:
           summary: fill_ratio{{ range $k, $v := $labels }}{{ if ne $k "__name__" }} {{ $k }}={{ $v }}{{ end }}{{ end }} is {{ printf "%.6g" $value }} (above 0.8)
+      # cb5d82e3
       - alert: Unmarked
         expr: max_over_time((tank)[2m:15s]) > 7
+      - alert: Slowing
+        expr: min_over_time((sum(rate(jobs_total[1m])))[2m:15s]) < 7
+      # b49fa00 and 135d3516
+      - alert: Window
+        expr: max by (host) (max_over_time(tank[15s])) > 7
+      # a1cfe700
+      - alert: EachSample
+        expr: 'max without () (max_over_time(link[2m]) or link) > 800 # chart of samples, unit 1e6*si:b/s, step 15s, hold 5m'
+        annotations:
+          summary: link is {{ printf "%.6g" $value }} (above 800)
+      - alert: Average
+        expr: 'sum by (host) (sum_over_time(mem[10s])) / sum by (host) (count_over_time(mem[10s])) > 90 # chart of series, unit number, step 10s'
+        for: 5m

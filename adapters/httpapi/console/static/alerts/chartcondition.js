@@ -5,15 +5,13 @@
 import { units } from "../base/format.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { promDuration } from "../query/windows.js";
+import { lateness, lookback, offsetOf } from "./lateness.js";
 
 /**
  * @typedef {import("./chartrule.js").Watched} Watched
  * @typedef {import("../promql/analysis.js").Comparison} Comparison
- * @typedef {{ interval: number, pendingFor: number }} Timing of the rule, in milliseconds
+ * @typedef {import("./lateness.js").Timing} Timing
  */
-
-export const overlap = units.m; // of consecutive evaluations, for samples that are sent in batches after their time
-export const lookback = 5 * units.m; // for which a value lasts, as in PromQL
 
 const matchersPattern = String.raw`\{(?:[^"'}]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')*\}`;
 export const selectorPattern = String.raw`[\w:]*\s*${matchersPattern}|[\w:]+`;
@@ -35,18 +33,25 @@ function holdsAtZero({ operator, threshold }) {
  * @param {string} test its operator and threshold
  * @param {Timing} timing
  */
-function valuesOf({ step, kind }, comparison, test, { interval, pendingFor }) {
+function valuesOf({ step, kind, offset = 0 }, comparison, test, { interval, pendingFor }) {
   const { expr, operator } = comparison;
+  const shift = offset > 0 ? ` offset ${promDuration(offset)}` : "";
   const total = kind === "totals" && eventTotal.exec(expr);
   if (total && holdsAtZero(comparison)) {
     const [, grouping, selector, window] = total;
     const seen = promDuration(Math.max(units.d, 2 * parseDuration(window)));
-    return `(${expr} or 0 * sum${grouping}(count_over_time(${selector}[${seen}])))`;
+    return `(${expr.slice(0, -2)}${shift})) or 0 * sum${grouping}(count_over_time(${selector}[${seen}]${shift})))`;
   }
-  const over = (/** @type {number} */ ms) => `[${promDuration(ms)}:${promDuration(Math.min(step, interval))}]`;
-  // An evaluation between two events would have no value, and start the pending time over.
-  if (pendingFor > 0) return kind === "events" ? `last_over_time((${expr})${over(lookback)})` : expr;
-  const range = over(interval + Math.min(interval, overlap));
+  const resolution = Math.min(step, interval);
+  const over = (/** @type {number} */ ms) => `[${promDuration(ms)}:${promDuration(resolution)}]${shift}`;
+  if (pendingFor > 0) {
+    // An evaluation between two events would have no value, and start the pending time over.
+    if (kind === "events") return `last_over_time((${expr})${over(lookback)})`;
+    if (total) return `${expr.slice(0, -2)}${shift}))`;
+    // A subquery of one step shifts any expression as a whole, also its time() and its own offsets.
+    return offset > 0 ? `last_over_time((${expr})${over(resolution)})` : expr;
+  }
+  const range = over(interval + Math.min(interval, lateness));
   if (operator === "==" || operator === "!=") return `last_over_time(((${expr})${test})${range})`;
   return `${operator.startsWith(">") ? "max" : "min"}_over_time((${expr})${range})`;
 }
@@ -77,11 +82,12 @@ function comparedOf(chart, comparison, test, timing) {
 }
 
 /** @param {Watched} chart */
-function commentOn({ kind, unit, step, samples }) {
+function commentOn({ kind, unit, step, samples, offset = 0 }) {
   const parts = [`# chart of ${kind}`, `unit ${unit}`, `step ${promDuration(step)}`];
   if (samples) parts.push(`hold ${promDuration(samples.hold)}`);
-  if (samples && samples.delay !== overlap) parts.push(`delay ${promDuration(samples.delay)}`);
+  if (samples && samples.delay !== lateness) parts.push(`delay ${promDuration(samples.delay)}`);
   if (samples?.reducer) parts.push(`pending ${samples.reducer} ${promDuration(samples.range)}`);
+  if (offset > 0) parts.push(`offset ${promDuration(offset)}`);
   return parts.join(", ");
 }
 
@@ -92,36 +98,48 @@ function commentOn({ kind, unit, step, samples }) {
  * @param {Timing} timing
  */
 export function writeCondition(chart, comparison, timing) {
-  if (Number.isNaN(comparison.threshold)) return comparedOf(chart, comparison, "", timing);
+  const shifted = { ...chart, offset: chart.offset ?? offsetOf(chart, comparison, timing) };
+  if (Number.isNaN(comparison.threshold)) return comparedOf(shifted, comparison, "", timing);
   const test = ` ${comparison.operator} ${comparison.threshold}`;
-  return `${comparedOf(chart, comparison, test, timing)}${test} ${commentOn(chart)}`;
+  return `${comparedOf(shifted, comparison, test, timing)}${test} ${commentOn(shifted)}`;
 }
 
+// The groups of each pattern add up to the chart's expression.
 const wrappers = [
-  /^\((.*) or 0 \* sum.*\)$/s, /^last_over_time\(\(\((.*)\) [=!]= \S+\)\[\w+:\w+\]\)$/s,
-  /^\w+_over_time\(\((.*)\)\[\w+:\w+\]\)$/s, /^(.*)$/s,
+  /^\((.*?)(?: offset \w+)?(\)\)) or 0 \* sum.*\)$/s,
+  /^last_over_time\(\(\((.*)\) [=!]= \S+\)\[\w+:\w+\](?: offset \w+)?\)$/s,
+  /^\w+_over_time\(\((.*)\)\[\w+:\w+\](?: offset \w+)?\)$/s,
+  /^(.*) offset \w+(\)\))$/s,
+  /^(.*)$/s,
 ];
 const firstSelector = new RegExp(String.raw`^(?:\w+ without \(\) |\w*\()*(${selectorPattern})(?:\[(\w+)\])?`, "s");
 const marked = new RegExp(String.raw`^(.*) ([<>]=?|[=!]=) (\S+) # chart of (\w+), unit (.+), step (\d+s)` +
-  String.raw`(?:, hold (\w+)(?:, delay (\w+))?(?:, pending (avg|last) (\w+))?)?$`, "s");
+  String.raw`(?:, hold (\w+)(?:, delay (\w+))?(?:, pending (avg|last) (\w+))?)?(?:, offset (\w+))?$`, "s");
 
 /**
  * readCondition is the inverse of writeCondition. It returns undefined for any text that this would not write, at
- * any interval of the group.
+ * any interval of the group. The chart has an offset only if the text lacks one that it needs.
  * @param {string} text
  * @param {Timing} timing
  */
 export function readCondition(text, timing) {
   const match = marked.exec(text);
   if (match === null) return undefined;
-  const [, values, operator, number, kind, unit, step, hold, late, reducer = "", range] = match;
-  const delay = parseDuration(late) || overlap;
+  const [, values, operator, number, kind, unit, step, hold, late, reducer = "", range, shift] = match;
+  const delay = parseDuration(late) || lateness;
   const samples = hold ? { hold: parseDuration(hold), delay, reducer, range: parseDuration(range) } : undefined;
   const recent = parseDuration(firstSelector.exec(values)?.[2]);
   const whenSaved = samples && recent > delay ? { ...timing, interval: recent - delay } : timing;
   const shape = (/** @type {string} */ expr) => expr.replace(/\[\w+:\w+\]/g, "");
-  return (samples ? [firstSelector] : wrappers).flatMap((wrapper) => wrapper.exec(values)?.[1] ?? []).map((expr) => ({
-    chart: { expr, kind, unit, step: parseDuration(step), total: 0, isOperand: true, samples },
-    comparison: { expr, operator, threshold: Number(number) },
-  })).find(({ chart, comparison }) => shape(writeCondition(chart, comparison, whenSaved)) === shape(text));
+  const offset = parseDuration(shift);
+  const candidates = samples ? firstSelector.exec(values)?.slice(1, 2) ?? [] :
+    wrappers.flatMap((wrapper) => wrapper.exec(values)?.slice(1).join("") ?? []);
+  for (const expr of candidates) {
+    /** @type {Watched} */
+    const chart = { expr, kind, unit, step: parseDuration(step), total: 0, isOperand: true, samples };
+    const comparison = { expr, operator, threshold: Number(number) };
+    if (shape(writeCondition({ ...chart, offset }, comparison, whenSaved)) !== shape(text)) continue;
+    return { chart: offset < offsetOf(chart, comparison, timing) ? { ...chart, offset } : chart, comparison };
+  }
+  return undefined;
 }

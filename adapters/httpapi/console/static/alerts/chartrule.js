@@ -1,21 +1,24 @@
 // @ts-check
-// Turns the query of a chart into the values that a rule watches. They do not depend on the chart's time range.
+// Turns the query of a chart into the values that a rule watches. Only $__range depends on the chart's time range.
 
-import { milliseconds, units } from "../base/format.js";
+import { duration, milliseconds, units } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
 import { metricNames } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { selectorOf } from "../promql/selector.js";
 import { functionOf } from "../query/functions.js";
+import { coversRange } from "../query/languages.js";
 import { fetchMetadata } from "../query/metadata.js";
 import { analyzeQuery, comparesSamples } from "../query/queryanalysis.js";
-import { spans } from "../query/range.js";
+import { isRelative, range as timeRange, spans } from "../query/range.js";
+import { reducerOf } from "../query/reduce.js";
 import { measureSpacing, withSpacing } from "../query/spacing.js";
 import { averagesSamples, current } from "../query/translate.js";
-import { fillVariables, widthOf, windowOf, windows } from "../query/windows.js";
+import { fillVariables, rangeVariables, widthOf, windowOf, windows } from "../query/windows.js";
 import { expressionOf } from "../query/sources/promql.js";
 import { addsOverTime } from "../query/sources/source.js";
-import { eventTotal, lookback, overlap, selectorPattern } from "./chartcondition.js";
+import { eventTotal, selectorPattern } from "./chartcondition.js";
+import { lateness, lookback } from "./lateness.js";
 
 /**
  * @typedef {object} Watched
@@ -27,6 +30,8 @@ import { eventTotal, lookback, overlap, selectorPattern } from "./chartcondition
  *   "samples" of a selector; or "series"
  * @property {Samples} [samples] for that kind
  * @property {boolean} [isOperand] whether a comparison can follow expr as it is
+ * @property {number} [offset] in milliseconds, in place of the one that lateness.js chooses
+ * @property {string[]} [warnings] where the rule cannot mean what the chart shows
  * @typedef {object} Samples
  * @property {number} hold the milliseconds for which the last sample of a series counts
  * @property {number} delay the milliseconds by which a sample may arrive after its timestamp
@@ -38,7 +43,8 @@ const totalWidth = 5 * units.m;
 const datedDelay = 2.5 * units.d; // a row with a plain date arrives by the end of the next day, in any time zone
 const stepMax = 15 * units.s;
 const unscheduledStepMax = 5 * units.s;
-const ofOneSelector = new RegExp(String.raw`^(?:(avg|last)_over_time\()?(${selectorPattern})(?:\[(\w+)\]\))?$`, "s");
+export const ofOneSelector =
+  new RegExp(String.raw`^(?:(avg|last)_over_time\()?(${selectorPattern})(?:\[(\w+)\]\))?$`, "s");
 
 /**
  * watchedOf takes the window that the user chose, or else that of the shortest time range, which has the highest peaks.
@@ -46,7 +52,8 @@ const ofOneSelector = new RegExp(String.raw`^(?:(avg|last)_over_time\()?(${selec
  * @returns {Promise<Watched>}
  */
 export async function watchedOf(chart) {
-  const promql = chart.promql.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
+  const overRange = chart.promql.replace(rangeVariables, (variable) => fillVariables(variable, chart));
+  const promql = overRange.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
   const query = await withSpacing({ ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" });
   const subquery = await withSpacing({ ...query, promql: `(${promql}\n)[$__interval:]` }); // has a spacing in any case
   if (subquery.spacing.failure !== undefined) throw subquery.spacing.failure;
@@ -63,6 +70,7 @@ export async function watchedOf(chart) {
     unit: unitOf(chart, analysis),
     step: Math.min(stepFor(subquery.spacing), query.window === "auto" ? Infinity : widthOf(window)),
     total,
+    warnings: warningsAbout(chart, widthOf(window)),
   };
   const [, reducer = "", selector, range] = ofOneSelector.exec(expr.trim()) ?? [];
   const isLatest = analysis?.type === "vector" && reducer === "";
@@ -71,6 +79,29 @@ export async function watchedOf(chart) {
     return { ...common, expr: selector, kind: "samples", samples };
   }
   return { ...common, expr, kind: await addsEvents(expr) ? "totals" : otherKind };
+}
+
+/**
+ * @param {Query} chart
+ * @param {number} window of the rule, in milliseconds
+ */
+function warningsAbout(chart, window) {
+  const warnings = [];
+  if (chart.listed !== "") {
+    warnings.push(`For All of ${chart.listed}, the expression lists today's values. The rule will not watch those ` +
+      "that are added later, unless you replace the list with a pattern.");
+  }
+  if (chart.promql.match(rangeVariables) && !(isRelative(chart) && chart.to === "")) {
+    const { from, to } = timeRange(chart);
+    warnings.push(`The chart's range has a fixed start or end. The rule reads the last ${duration(to - from)}.`);
+  }
+  const reducer = reducerOf(chart)?.label;
+  if (reducer) warnings.push(`The panel shows the ${reducer} of its time range. The rule compares each value.`);
+  if (chart.view !== "" && coversRange(chart)) {
+    warnings.push(`The panel covers its whole time range. The rule compares windows of ${duration(window)}.`);
+  }
+  if (chart.shares !== "") warnings.push("The chart shows shares of a total. The rule compares the values themselves.");
+  return warnings;
 }
 
 /**
@@ -94,18 +125,18 @@ async function arrivalsOf(query) {
     query.spacing.interval > 0 ? query.spacing : await measureSpacing({ ...query, span: "30d" }); // may be days apart
   if (failure !== undefined) throw failure;
   const inMinutes = (/** @type {number} */ ms) => Math.ceil(ms / units.m) * units.m;
-  const hold = Math.max(lookback, inMinutes((gapMax || 2 * lookback) + overlap));
+  const hold = Math.max(lookback, inMinutes((gapMax || 2 * lookback) + lateness));
   // Events with rounded times arrive until the next such time, or a little later.
-  if (interval < units.d) return { hold, delay: Math.max(overlap, events ? inMinutes(1.5 * interval) : 0) };
+  if (interval < units.d) return { hold, delay: Math.max(lateness, events ? inMinutes(1.5 * interval) : 0) };
   const hasTimesOfDay = regular && jitter && !events; // as from a nightly job, whose next success must resolve at once
-  return { hold: Math.max(hold, inMinutes(interval) + 2 * units.d), delay: hasTimesOfDay ? overlap : datedDelay };
+  return { hold: Math.max(hold, inMinutes(interval) + 2 * units.d), delay: hasTimesOfDay ? lateness : datedDelay };
 }
 
 /**
  * addsEvents reports whether an expression sums or counts the samples of a metric that is not declared a gauge.
  * @param {string} expr
  */
-async function addsEvents(expr) {
+export async function addsEvents(expr) {
   if (!eventTotal.test(expr)) return false;
   const [metric] = metricNames(expr);
   return metric === undefined || (await fetchMetadata(undefined, metric))(metric).type !== "gauge";

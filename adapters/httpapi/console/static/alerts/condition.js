@@ -11,6 +11,7 @@ import { promptFor, scaleOf } from "../promql/percentage.js";
 import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
 import { el, field, options } from "../widgets/dom.js";
 import { eventTotal, writeCondition } from "./chartcondition.js";
+import { latenessWarning, offsetOf } from "./lateness.js";
 import { operators, summaryOf, updateSummary } from "./rulesummary.js";
 
 /**
@@ -26,6 +27,8 @@ import { operators, summaryOf, updateSummary } from "./rulesummary.js";
  * @property {Comparison} comparison as the fields have it
  * @property {boolean} isNeeded whether the rule cannot do without a threshold
  * @property {string} [advice] undefined if the expression takes no threshold
+ * @property {number} [offset] in milliseconds, if the expression is written from a chart
+ * @typedef {{ interval: number, queryOffset: number }} Schedule of a group, in milliseconds
  */
 
 export class Condition {
@@ -45,11 +48,13 @@ export class Condition {
     this.label = el("span", {}, "Threshold");
     this.advice = el("p");
     this.number = el("p", { class: "soft number" });
+    this.delay = el("p", { class: "soft number", hidden: chart === undefined });
     this.saved = el("code");
     this.fields = el("fieldset", { disabled: true }, this.advice,
       el("div", { class: "row" }, field("Fire when it is", this.operator), field(this.label, this.threshold)),
-      this.number);
-    this.root = el("div", { class: "threshold" }, this.fields,
+      this.number, this.delay);
+    this.root = el("div", { class: "threshold" },
+      (chart?.warnings ?? []).map((text) => el("p", { class: "alarm" }, text)), this.fields,
       el("details", {}, el("summary", {}, "The expression that is saved"), this.saved));
   }
 
@@ -67,15 +72,15 @@ export class Condition {
    * apply adapts the fields to a rule. It returns the expression to save, the unit of its values, and the threshold
    * with its scale. lacking says what the user has yet to enter. It throws if the node cannot analyze the expression.
    * @param {() => Rule} readRule
-   * @param {number} interval of its group, in milliseconds
-   * @returns {Promise<{ expr: string, unit?: string, scale?: string, threshold?: number, lacking: string }>} a
-   *   recording rule has only a chart's unit
+   * @param {Schedule} schedule
+   * @returns {Promise<{ expr: string, unit?: string, scale?: string, threshold?: number, lacking: string,
+   *   warning?: string }>} a recording rule has only a chart's unit
    */
-  async apply(readRule, interval) {
+  async apply(readRule, schedule) {
     const typed = readRule().expr;
     const analysis = typed !== "" && "alert" in readRule() ? await analyze(typed) : undefined;
     const rule = readRule();
-    if (rule.expr !== typed) return this.apply(readRule, interval);
+    if (rule.expr !== typed) return this.apply(readRule, schedule);
     this.root.hidden = !("alert" in rule);
     if (this.root.hidden || analysis === undefined) {
       this.show("", "", NaN, undefined);
@@ -86,13 +91,15 @@ export class Condition {
     const scale = scaleOf(this.chart?.unit === "ratio" ? { expr: typed } : rule, analysis, unit);
     if (this.mirrors && !analysis.comparison && !this.leads) this.threshold.value = ""; // it went with the comparison
     this.mirrors = analysis.comparison !== undefined;
-    const { expr, comparison, isNeeded, advice } = analysis.comparison ?
-      this.mirror(typed, analysis.comparison, scale) : this.complete(rule, analysis, scale, interval);
+    const { expr, comparison, isNeeded, advice, offset } = analysis.comparison ?
+      this.mirror(typed, analysis.comparison, scale) : this.complete(rule, analysis, scale, schedule);
     const { threshold } = comparison;
     this.show(expr, scale, threshold, advice);
+    this.delay.textContent = offset ? `It waits ${duration(offset)} for samples that arrive late.` : "";
     if (this.chart !== undefined) this.propose(summaryOf(comparison, unit));
     const lacks = isNeeded && Number.isNaN(threshold);
-    return { expr, unit, scale, threshold, lacking: lacks ? promptFor(this.threshold.value, scale) : "" };
+    const warning = offset === undefined ? latenessWarning(typed, analysis, schedule.queryOffset) : "";
+    return { expr, unit, scale, threshold, warning, lacking: lacks ? promptFor(this.threshold.value, scale) : "" };
   }
 
   /**
@@ -140,10 +147,10 @@ export class Condition {
    * @param {Rule} rule
    * @param {Analysis} analysis
    * @param {string} unit
-   * @param {number} interval
+   * @param {Schedule} schedule
    * @returns {Outcome}
    */
-  complete(rule, analysis, unit, interval) {
+  complete(rule, analysis, unit, schedule) {
     const chart = this.chartOf(rule.expr);
     const asks = !analysis.filters || chart !== undefined;
     if (!asks) this.threshold.value = "";
@@ -152,12 +159,15 @@ export class Condition {
     const comparison = { expr: operand, operator: this.operator.value, threshold: parseQuantity(text, unit) };
     const isNeeded = text !== "" || (this.chart !== undefined && !analysis.filters);
     let { expr } = rule;
-    if (chart && isNeeded && interval > 0) {
-      expr = writeCondition(chart, comparison, { interval, pendingFor: parseDuration(rule.for) });
+    let offset;
+    if (chart && isNeeded && schedule.interval > 0) {
+      const timing = { ...schedule, pendingFor: parseDuration(rule.for) };
+      offset = chart.offset ?? offsetOf(chart, comparison, timing);
+      expr = writeCondition(chart, comparison, timing);
     } else if (!Number.isNaN(comparison.threshold)) {
       expr = `${operand} ${comparison.operator} ${comparison.threshold}`;
     }
-    return { expr, comparison, isNeeded, advice: asks ? this.adviceOn(rule.expr, analysis) : undefined };
+    return { expr, comparison, isNeeded, offset, advice: asks ? this.adviceOn(rule.expr, analysis) : undefined };
   }
 
   /** @param {import("./rulesummary.js").Summary} summary */

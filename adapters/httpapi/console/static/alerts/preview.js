@@ -52,7 +52,7 @@ export class Preview {
   }
 
   // show previews a rule of a group, both as replay takes them. The rule also has alerting, and the group has limit.
-  // A rule of the editor has the unit, scale and lacking of Condition.apply, and the chosen operator (direction).
+  // A rule of the editor has the unit, scale, lacking and warning of Condition.apply, and its operator (direction).
   // It returns the values that it has drawn, if any.
   async show(rule, group) {
     this.turn.abort();

@@ -1,7 +1,7 @@
 // The rule editor: a form that creates, changes or deletes one rule, next to its preview.
 
 import { request } from "../base/api.js";
-import { tags, units } from "../base/format.js";
+import { tags } from "../base/format.js";
 import { writeQuantity } from "../base/quantity.js";
 import { formatsPercentage, mayBeMistaken, objectionTo } from "../promql/percentage.js";
 import { parseDuration } from "../promql/ruleexpr.js";
@@ -14,11 +14,11 @@ import { Condition } from "./condition.js";
 import { Preview } from "./preview.js";
 import { definitionFields, placeFields } from "./ruleform.js";
 import {
-  apiFolder, differences, fetchAgain, fetchGroup, fieldsOf, nameOf, removeRule, samePlace, saveRule,
+  apiFolder, defaultPlace, differences, fetchAgain, fetchGroup, fieldsOf, nameOf, removeRule, samePlace, saveRule,
+  scheduleOf,
 } from "./rulestore.js";
 import { summaryOf } from "./rulesummary.js";
 
-const defaultPlace = { file: "console", group: "default" };
 const typingPause = 300; // milliseconds after which the editor follows the expression and the threshold
 
 // Unsaved changes by address. They outlast a visit to another page, and the reload after entering another token.
@@ -34,17 +34,15 @@ export async function ruleEditor(root, { stored, expr, chart }, signal) {
   root.append(el("div", { class: "rule-editor" }, editor.form, editor.preview.root));
 }
 
-function intervalOf(group) {
-  const given = parseDuration(group?.interval);
-  return given === 0 ? units.m : given;
-}
-
 // reopen returns the state of the editor for a stored rule. One that was made from a chart is taken apart again.
 async function reopen(stored) {
   const { rule, place } = stored;
-  const timing = { interval: intervalOf(await fetchGroup(place)), pendingFor: parseDuration(rule.for) };
+  const timing = { ...scheduleOf(await fetchGroup(place)), pendingFor: parseDuration(rule.for) };
   const { chart, comparison } = ("alert" in rule && readCondition(rule.expr, timing)) || {};
   if (chart === undefined) return { stored, rule, place };
+  if (chart.offset !== undefined) {
+    chart.warnings = ["Samples that arrive late can mislead this rule. Update it in the list of rules."];
+  }
   const threshold = writeQuantity(comparison.threshold, chart.unit);
   const typed = { operator: comparison.operator, threshold, summary: summaryOf(comparison, chart.unit) };
   return { stored, rule: { ...rule, expr: chart.expr }, place, chart, typed };
@@ -130,10 +128,10 @@ class Editor {
   async compose() {
     const place = this.place.read();
     const group = this.files.some(({ name }) => name === place.file) ? await fetchGroup(place) : undefined;
-    const interval = intervalOf(group ?? place);
-    const { expr, ...outcome } = await this.condition.apply(this.definition.read, interval);
+    const schedule = scheduleOf(group ?? place);
+    const { expr, ...outcome } = await this.condition.apply(this.definition.read, schedule);
     if (drafts.has(this.address)) this.keep(); // with the fields that the condition has changed
-    return { rule: { ...this.definition.read(), expr }, place, group, interval, ...outcome };
+    return { rule: { ...this.definition.read(), expr }, place, group, schedule, ...outcome };
   }
 
   // showPreview runs the preview if something that it depends on has changed, or if always is set.
@@ -152,15 +150,14 @@ class Editor {
     }
   }
 
-  startPreview({ rule, place, group, interval, unit, scale, lacking }) {
+  startPreview({ rule, place, group, schedule, unit, scale, lacking, warning }) {
     this.inherited.textContent = group?.labels ? `The group adds the labels ${tags(group.labels)}.` : "";
     return this.preview.show({
       alerting: "alert" in rule, expr: rule.expr, labels: { ...group?.labels, ...rule.labels }, unit, scale, lacking,
-      direction: this.condition.read().operator,
+      warning, direction: this.condition.read().operator,
       pendingFor: parseDuration(rule.for), keepFiringFor: parseDuration(rule.keep_firing_for),
     }, {
-      file: apiFolder + place.file, name: place.group, interval,
-      queryOffset: parseDuration(group?.query_offset), limit: group?.limit ?? 0,
+      file: apiFolder + place.file, name: place.group, ...schedule, limit: group?.limit ?? 0,
     });
   }
 

@@ -9,6 +9,7 @@ import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
 import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice } from "./alerthosts.js";
 import { severityBadge } from "./alertlist.js";
 import { apiFolder } from "./rulestore.js";
+import { RuleUpdates, confirmUpdate } from "./ruleupdate.js";
 
 const rowsAtFirst = 50; // of a group, and of all the groups that open by themselves
 const late = 3; // intervals without an evaluation, after which a group is behind
@@ -23,6 +24,8 @@ export function ruleList(root, search, signal) {
   root.append(el("div", { class: "row wrap rule-tools" }, find, note, hostAlertsButton("quiet"),
     el("button", { type: "button", onclick: () => location.assign(newRuleAddress()) }, "New rule")),
   problem, notices, list);
+  const updates = new RuleUpdates();
+  const onUpdate = (file, address) => confirmUpdate(updates.of(file, address), load, signal);
   let groups = null;
   let cards = new Map(); // by group, so that what is open stays open
 
@@ -35,7 +38,7 @@ export function ruleList(root, search, signal) {
     const found = matching(groups, find.value);
     let rows = 0;
     cards = new Map(found.map((group) => {
-      const card = cards.get(group.key) ?? new Card(rows < rowsAtFirst);
+      const card = cards.get(group.key) ?? new Card(rows < rowsAtFirst, onUpdate);
       card.show(group);
       rows += group.shown.length;
       return [group.key, card];
@@ -45,7 +48,7 @@ export function ruleList(root, search, signal) {
     const same = roots.length === list.children.length && roots.every((card, i) => card === list.children[i]);
     if (!same) keepFocus(list, () => list.replaceChildren(...roots));
   }
-  every(5, signal, async () => {
+  async function load() {
     try {
       const [{ data, warnings = [] }, delivery] = await Promise.all([
         request("/api/v1/rules?exclude_alerts=true", { signal }),
@@ -54,14 +57,17 @@ export function ruleList(root, search, signal) {
       const hasAlerts = data.groups.some((group) => group.rules.some((rule) => rule.type === "alerting"));
       const hosts = await countWatchedHosts(data.groups, signal);
       update(notices, hasAlerts && noReceiverNotice(delivery), watchedHostsNotice(hosts));
-      groups = data.groups.map((group) => prepare({ ...group, idle: group.file === hostAlertsFile && hosts === 0 }))
+      await updates.refresh(data.groups, signal).catch(() => undefined); // or without these
+      groups = data.groups
+        .map((group) => prepare({ ...group, idle: group.file === hostAlertsFile && hosts === 0 }, updates))
         .sort((a, b) => a.state.rank - b.state.rank);
       update(problem, warnings.join("\n"));
       show();
     } catch (failure) {
       if (!signal.aborted) update(problem, reasonOf(failure), groups !== null && " This list is out of date.");
     }
-  });
+  }
+  every(5, signal, load);
 }
 
 // The first state that applies to a rule counts. This is also the order of the rules.
@@ -75,15 +81,17 @@ const ruleStates = [
 ];
 
 // prepare adds the states, the addresses of the rules and the text in which they are searched.
-function prepare(group) {
+function prepare(group, updates) {
   const seen = new Map();
   const rules = group.rules.map((rule) => {
     const nth = seen.get(rule.name) ?? 0;
     seen.set(rule.name, nth + 1);
     const rank = ruleStates.findIndex(({ applies }) => applies(rule, group));
+    const address = ruleAddress(group.file, group.name, rule.name, nth);
+    const outdated = updates.of(group.file, address) !== undefined;
     const text = [group.file, group.name, rule.name, rule.query, rule.type, ruleStates[rank].text, rule.lastError,
-      tags(rule.labels), ...Object.values(rule.annotations ?? {})].join(" ").toLowerCase();
-    return { ...rule, rank, text, address: ruleAddress(group.file, group.name, rule.name, nth) };
+      outdated ? "outdated" : "", tags(rule.labels), ...Object.values(rule.annotations ?? {})].join(" ").toLowerCase();
+    return { ...rule, rank, text, address, outdated };
   });
   const key = JSON.stringify([group.file, group.name]);
   return { ...group, key, state: stateOf(group), rules: rules.sort((a, b) => a.rank - b.rank) };
@@ -113,15 +121,20 @@ function summary(groups, found) {
   if (rules.length === 0) return "There are no rules yet.";
   const all = `${counted(rules.length, "rule")} in ${counted(groups.length, "group")}`;
   const failing = failingIn(rules) > 0 ? ` · ${failingIn(rules)} failing` : "";
-  return `${found === null ? "" : `${found.toLocaleString("en")} of `}${all}${failing}`;
+  const count = rules.filter((rule) => rule.outdated).length;
+  const outdated = count > 0 ? ` · ${count} outdated` : "";
+  return `${found === null ? "" : `${found.toLocaleString("en")} of `}${all}${failing}${outdated}`;
 }
 
 // Card is a group. It has rows only while it is open.
 class Card {
-  constructor(open) {
+  constructor(open, onUpdate) {
     this.rowsMax = rowsAtFirst;
     this.head = el("summary");
-    this.body = el("div");
+    const onclick = ({ target }) => {
+      if (target.name === "update") onUpdate(this.group.file, target.value);
+    };
+    this.body = el("div", { onclick });
     const ontoggle = () => this.show(this.group);
     this.root = el("details", { class: "rule-group", open, ontoggle }, this.head, this.body);
   }
@@ -156,5 +169,7 @@ function row(rule) {
     el("div", {}, el("code", {}, rule.query),
       rule.duration > 0 && el("span", { class: "soft" }, `for ${duration(rule.duration * 1000)}`)),
     el("span", { class: `state ${kind}` }, text),
+    rule.outdated && el("div", { class: "alarm" }, "Outdated: this form of the rule can miss an alert.",
+      el("button", { type: "button", class: "quiet", name: "update", value: rule.address }, "Update")),
     rule.lastError && el("p", { class: "problem" }, rule.lastError));
 }

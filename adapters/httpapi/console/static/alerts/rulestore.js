@@ -2,18 +2,32 @@
 // as in /rules.
 
 import { request } from "../base/api.js";
+import { units } from "../base/format.js";
+import { parseDuration } from "../promql/ruleexpr.js";
 
 export const apiFolder = "api/"; // before the names of these files in /api/v1/rules
+
+export const defaultPlace = { file: "console", group: "default" };
 
 export const nameOf = (rule) => rule.alert ?? rule.record;
 export const samePlace = (a, b) => a.file === b.file && a.group === b.group;
 
 const pathOf = (file) => `/rules/${encodeURIComponent(file)}`;
 
-// fetchGroup returns a group as its file defines it, or undefined.
+// fetchGroups returns the groups of a file as it defines them.
+export async function fetchGroups(file, signal) {
+  return (await request(`${pathOf(file)}/groups`, { signal, also: 404 })).groups ?? [];
+}
+
+// fetchGroup returns one of them, or undefined.
 export async function fetchGroup({ file, group }, signal) {
-  const { groups } = await request(`${pathOf(file)}/groups`, { signal, also: 404 });
-  return groups?.find(({ name }) => name === group);
+  return (await fetchGroups(file, signal)).find(({ name }) => name === group);
+}
+
+// scheduleOf returns the interval and the query offset of such a group, in milliseconds.
+export function scheduleOf(group) {
+  const interval = parseDuration(group?.interval);
+  return { interval: interval === 0 ? units.m : interval, queryOffset: parseDuration(group?.query_offset) };
 }
 
 // fetchStored returns { place, rule, nth, total } for the nth of the total rules with a name, or undefined.

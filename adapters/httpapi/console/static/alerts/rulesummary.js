@@ -2,6 +2,7 @@
 // The summary of a rule that is made from a chart. It names the series, the value and the threshold.
 
 import { writeQuantity } from "../base/quantity.js";
+import { isImported } from "../base/unit.js";
 import { metricNames, skeleton } from "../promql/lexer.js";
 
 /**
@@ -38,7 +39,8 @@ export function summaryOf({ expr, operator, threshold }, unit) {
   const metrics = metricNames(expr);
   const isDerived = /\b(bool|count|time)\b/.test(skeleton(expr)); // "probe_success is 1" must not count failures
   const subject = metrics.length === 1 && !isDerived ? metrics[0] : "The value";
-  const ending = `(${operators[operator]} ${Number.isNaN(threshold) ? "its limit" : writeQuantity(threshold, unit)})`;
+  const limit = isImported(unit) ? threshold : writeQuantity(threshold, unit); // on the scale of the value
+  const ending = `(${operators[operator]} ${Number.isNaN(threshold) ? "its limit" : limit})`;
   const predicate = `is ${values[unit] ?? number} ${ending}`;
   return { text: `${host}${subject} ${predicate}${otherLabels}`, ending, former: `${subject}${labels} ${predicate}` };
 }

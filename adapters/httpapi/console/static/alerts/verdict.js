@@ -68,11 +68,12 @@ function recorded(result, ruleLabels) {
 }
 
 // doubts says why a rule may not do what its author means.
-export function doubts({ pendingFor }, { range }, { interval }, { threshold, scale, result }) {
+export function doubts({ pendingFor, warning }, { range }, { interval }, { threshold, scale, result }) {
   const isShort = range * 1000 < interval && !(pendingFor > 0); // a lasting condition shows in any range
   return [
     isShort && `A range of ${duration(range * 1000)} is shorter than the ${duration(interval)} between evaluations, ` +
       "so the rule misses the samples in between. Make the range longer than the interval.",
+    warning,
     objectionTo(threshold, scale, result),
   ].filter(Boolean);
 }

@@ -22,12 +22,20 @@ const known = {
   ratio: { label: "ratio (0–1)", whole: 1, write: (value, digits) => `${number(value * 100, digits)} %` },
 };
 
-// writerOf returns undefined for an unknown unit. Imported panels also have units such as "suffix:req/s", "si:W", which
-// takes prefixes such as k, and "1024*bytes".
-function writerOf(unit) {
+// partsOf takes a unit apart, for writing and for reading values. Imported panels also have units such as
+// "suffix:req/s", "si:W", which takes prefixes such as k, and "1024*bytes".
+export function partsOf(unit) {
   const [, factor, base] = /^(\d[\de-]*)\*(\D.*)$/.exec(unit) ?? [];
-  if (base !== undefined) return (value, digits) => withUnit(value * factor, base, digits);
   const [, kind, symbol] = /^(si|suffix):(.*)$/.exec(unit) ?? [];
+  return { factor: Number(factor), base, kind, symbol };
+}
+
+export const isImported = (unit) => !Object.hasOwn(known, unit) && writerOf(unit) !== undefined;
+
+// writerOf returns undefined for an unknown unit.
+function writerOf(unit) {
+  const { factor, base, kind, symbol } = partsOf(unit);
+  if (base !== undefined) return (value, digits) => withUnit(value * factor, base, digits);
   if (kind === "suffix") return (value, digits) => `${number(value, digits)} ${symbol}`;
   if (kind === "si") return (value, digits) => number(value, digits).replace(/\D?$/, " $&") + symbol;
   return known[unit]?.write;

@@ -116,7 +116,8 @@ export function valuesOf(variable, { choices, picked }, chosen, range) {
   const each = values.map((value) => of([value]));
   if (!isAll) return Object.assign(of(values), { each });
   const custom = variable.all_value && Object.assign([], { pattern: fillPlain(variable.all_value, chosen) });
-  return Object.assign(custom || of(values), { text: "All", each });
+  const isFixed = custom || variable.kind === "list" || variable.kind === "text";
+  return Object.assign(custom || of(values), { text: "All", each }, isFixed ? {} : { allOf: variable });
 }
 
 /**

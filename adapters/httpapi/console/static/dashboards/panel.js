@@ -20,6 +20,7 @@ import { legend, names } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
 import { statTiles } from "../chart/stat.js";
 import { instantTable } from "../chart/table.js";
+import { detachChart } from "./allvalues.js";
 
 const columnsInHalf = 4; // a table with more takes the whole width
 const collator = new Intl.Collator(undefined, { numeric: true });
@@ -74,13 +75,15 @@ export class Panel {
     this.chosen = chosen;
     this.query = chart;
     this.failure = null;
+    let detached = chart;
     try {
       this.query = fillChart(chart, chosen);
+      detached = detachChart(chart, chosen);
     } catch (failure) {
       this.failure = failure;
     }
     this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
-    const linked = fitted?.to ? overAllData(this.query) : this.query;
+    const linked = fitted?.to ? overAllData(detached) : detached;
     this.exploreAddress = address({ ...linked, zone: this.zone ?? "local" });
     this.link.href = this.exploreAddress;
     this.query = { ...this.query, ...fitted };

@@ -30,7 +30,7 @@ const version2 = {
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
 const queryDefaults = {
   mode: "form", metric: "", agg: "avg", by: "", hold: "", events: "", promql: "", sql: "", unit: "", legend: "",
-  reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", // of imported panels
+  reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", listed: "", // of imported panels
   ...version2.query,
 };
 const chartDefaults = {

@@ -9,7 +9,7 @@ import { looks } from "./look.js";
 const cleared = (names) => Object.fromEntries(names.map((name) => [name, ""]));
 
 export const noQuerySettings = cleared([
-  "unit", "decimals", "levels", "ref", "reduce", "mappings", "mirror", "unstacked",
+  "unit", "decimals", "levels", "ref", "reduce", "mappings", "mirror", "unstacked", "listed",
 ]);
 const noChartSettings = cleared(["shares", "merge", "text", "empty", "caption", "bar", "columns", "own_range"]);
 

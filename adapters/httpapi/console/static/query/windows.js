@@ -57,6 +57,9 @@ export function promDuration(ms) {
   return `${whole / units[letter]}${letter}`;
 }
 
+// rangeVariables matches the variables for the length of the time range.
+export const rangeVariables = /\$\{__range(_ms|_s)?\}|\$__range(_ms|_s)?\b/g;
+
 // fillVariables replaces Grafana's variables for time in text. $__rate_interval is defined as there: long enough for
 // four samples, and for consecutive steps to overlap by one, so that no increase is missed.
 // $__window is the part of a step that is covered by the time range.

@@ -2,6 +2,8 @@
 
 import { url } from "../base/api.js";
 import { address } from "../query/query.js";
+import { isOpen, iso, range } from "../query/range.js";
+import { rangeVariables } from "../query/windows.js";
 
 // rulesAddress returns the address of the list of rules, filtered by a search string if there is one.
 export const rulesAddress = (search = "") => url("#/alerts", [["view", "rules"], ["find", search]]);
@@ -13,8 +15,15 @@ export function newRuleAddress(promql = "") {
 
 // chartRuleAddress returns the address of the editor for a new alerting rule on one query of a chart.
 export function chartRuleAddress(query) {
-  const chart = address({ ...query, span: "", from: "", to: "", refresh: "" }).split("?")[1];
+  const chart = address({ ...query, ...timeOf(query), refresh: "" }).split("?")[1];
   return url("#/alerts", [["view", "rules"], ["new", "alert"], ["chart", chart]]);
+}
+
+// timeOf returns the time range of a query, as far as a rule depends on it.
+function timeOf(query) {
+  if (!query.promql.match(rangeVariables)) return { span: "", from: "", to: "" };
+  const { from, to } = range(query);
+  return isOpen(query) ? { from: iso(from), to: iso(to) } : {};
 }
 
 // ruleAddress returns the address of a rule. file, group and name are as in /api/v1/rules. Rules of a group may share a
