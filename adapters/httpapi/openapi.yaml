@@ -110,7 +110,7 @@ paths:
         - {name: window, in: query, schema: {type: string}, example: 1h, description: "One result per window: 30s, 5m, 1h, 1d, 1w, 1mo, 1y"}
         - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
         - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: "The value of empty windows. Without to, they end with the last sample, or reach now if from is relative"}
-        - {name: hold, in: query, schema: {type: string}, description: "For time_avg, integral and duration: how long any value holds, such as 15m or forever. By default a value holds until the next sample, and a series' last one for a day"}
+        - {name: hold, in: query, schema: {type: string}, description: "For time_avg, integral and duration: how long any value holds, such as 15m or forever. By default a value holds until the next sample, and a series' last one for a day, and the response has a warning"}
         - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
         - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
         - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}
@@ -2230,7 +2230,7 @@ components:
           start: {type: string, format: date-time}
           end: {type: string, format: date-time}
           local_start: {type: string, format: date-time, description: "Only with timezone: start, with the offset of that zone"}
-          partial: {type: boolean, description: Only if the range or now cuts the window}
+          partial: {type: boolean, description: "Only if the range cuts the window, it has not ended yet, or its rate counts a late series"}
           aggregations: {$ref: "#/components/schemas/Aggregations"}
     Aggregate:
       type: object

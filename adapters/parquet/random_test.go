@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -286,16 +287,23 @@ func (w *world) request() aggregate.Request {
 	const plain = "count,sum,min,max"
 	names := pick(w, plain, plain, "p50,p99", "first,last", "stddev", "increase,delta,rate,last",
 		"integral,duration")
+	now := metric.Timestamp(w.time())
+	if strings.Contains(names, "rate") { // Only shards look for series that are alive without a sample in the range.
+		now = metric.TimestampMax
+	}
 	return aggregate.Request{
 		Query: must(aggregate.NewQuery(spec)), Aggregations: must(aggregate.ParseAggregations(names)),
 		Fill: pick(w, aggregate.FillNone, aggregate.FillPrevious),
-		Now:  metric.Timestamp(w.time()), HoldLimit: pick(w, 0, hourMicros, aggregate.HoldForever),
+		Now:  now, HoldLimit: pick(w, 0, hourMicros, aggregate.HoldForever),
 	}
 }
 
 // search returns the values of a request by group, window and aggregation, or the code of its error.
 func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table, error)) (map[string]float64, string) {
-	result, err := aggregatetest.Compute(r, func(q aggregate.Query) (aggregate.Table, error) { return must(partials(q)), nil })
+	result, err := aggregatetest.Compute(
+		r,
+		func(q aggregate.Query) (aggregate.Table, error) { return must(partials(q)), nil },
+	)
 	if err != nil {
 		return nil, fault.From(err).Code()
 	}
@@ -321,11 +329,16 @@ func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Tabl
 	for _, step := range []struct {
 		query func() (aggregate.Query, bool)
 		take  func(aggregate.Table) error
-	}{{j.ActiveQuery, j.AddActive}, {j.LaterQuery, j.AddLater}, {j.LeadQuery, j.AddLeads}} {
+	}{{j.ActiveQuery, j.AddActive}, {j.LaterQuery, j.AddLater}, {j.LeadQuery, j.AddLeads}, {j.GapQuery, j.AddLeads}} {
 		if newest, needed := step.query(); needed {
 			if err := step.take(must(w.ArchivePartials(ctx, w.view, newest))); err != nil {
 				return aggregate.Table{}, err
 			}
+		}
+	}
+	for next, needed := j.NextQuery(); needed; next, needed = j.NextQuery() {
+		if err := j.AddNext(must(w.ArchivePartials(ctx, w.view, next))); err != nil {
+			return aggregate.Table{}, err
 		}
 	}
 	return j.Table()

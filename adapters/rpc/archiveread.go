@@ -93,7 +93,10 @@ func encodeEdges(edges []aggregate.Edge) (list []*workerpb.Edge) {
 			Increase: e.Increase.High, Compensation: e.Increase.Low,
 			FirstStepMicros: e.Steps.First.Micros, FirstStepGrowth: e.Steps.First.Growth,
 			LastStepMicros: e.Steps.Last.Micros, LastStepGrowth: e.Steps.Last.Growth,
-			Holding: encodeHolding(e.Holding),
+			ThirdLastStepMicros: e.Steps.Before[0], SecondLastStepMicros: e.Steps.Before[1],
+			Holding: encodeHolding(e.Holding), IsEmpty: e.IsEmpty,
+			Continues: e.Continues, NextTime: int64(e.Next.At), NextValue: e.Next.Value,
+			IsStale: e.IsStale, StaleTime: int64(e.Stale),
 		})
 	}
 	return list
@@ -115,10 +118,15 @@ func decodeEdges(list []*workerpb.Edge, q aggregate.Query) (edges []aggregate.Ed
 			Last:     aggregate.Point{At: metric.Timestamp(m.GetLastTime()), Value: m.GetLastValue()},
 			Increase: aggregate.Compensated{High: m.GetIncrease(), Low: m.GetCompensation()},
 			Steps: aggregate.OuterSteps{
-				First: aggregate.Step{Micros: m.GetFirstStepMicros(), Growth: m.GetFirstStepGrowth()},
-				Last:  aggregate.Step{Micros: m.GetLastStepMicros(), Growth: m.GetLastStepGrowth()},
+				First:  aggregate.Step{Micros: m.GetFirstStepMicros(), Growth: m.GetFirstStepGrowth()},
+				Last:   aggregate.Step{Micros: m.GetLastStepMicros(), Growth: m.GetLastStepGrowth()},
+				Before: [2]int64{m.GetThirdLastStepMicros(), m.GetSecondLastStepMicros()},
 			},
-			Holding: decodeHolding(m.GetHolding()),
+			Holding: decodeHolding(m.GetHolding()), IsEmpty: m.GetIsEmpty(),
+			Sequel: aggregate.Sequel{
+				Next:  aggregate.Point{At: metric.Timestamp(m.GetNextTime()), Value: m.GetNextValue()},
+				Stale: metric.Timestamp(m.GetStaleTime()), Continues: m.GetContinues(), IsStale: m.GetIsStale(),
+			},
 		}
 	}
 	return edges, q.ReserveEdges(edges)

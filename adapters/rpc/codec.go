@@ -87,7 +87,9 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 		m.Frame = []int64{frame.From, frame.To}
 	}
 	if h := q.Hold(); q.HasTimeline() {
-		m.Hold = &workerpb.Hold{Limit: h.Limit, Now: int64(h.Now), EndsWithSamples: h.EndsWithSamples}
+		m.Hold = &workerpb.Hold{
+			Limit: h.Limit, Now: int64(h.Now), EndsWithSamples: h.EndsWithSamples, Lookback: h.Lookback,
+		}
 	}
 	if span, months, shifts, is := q.Window().Calendar(); is {
 		m.WindowWidth, m.Calendar = unequalWidth, &workerpb.Calendar{Span: span, Months: months}
@@ -151,7 +153,7 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 		Detail: aggregate.Detail(m.GetDetail()),
 		Hold: aggregate.Hold{
 			Limit: m.GetHold().GetLimit(), Now: metric.Timestamp(m.GetHold().GetNow()),
-			EndsWithSamples: m.GetHold().GetEndsWithSamples(),
+			EndsWithSamples: m.GetHold().GetEndsWithSamples(), Lookback: m.GetHold().GetLookback(),
 		},
 	}
 	if keys := len(m.GetGroupBy()); keys > 0 {
@@ -203,7 +205,7 @@ func encodeTable(t aggregate.Table, detail aggregate.Detail) *workerpb.Table {
 		}
 	}
 	m.Details, m.Edges = encodeDetails(t, detail), encodeEdges(t.Edges)
-	m.Timelines = encodeTimelines(t.Groups)
+	m.Timelines, m.HasNewSeries = encodeTimelines(t.Groups, detail), t.HasNewSeries
 	return m
 }
 
@@ -235,7 +237,7 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 	}
 	t := aggregate.Table{
 		SeriesKnown: m.GetSeriesKnown(), Groups: make([]aggregate.Group, groups),
-		SamplesRead: int64(min(m.GetSamplesRead(), aggregate.SamplesMax)),
+		SamplesRead: int64(min(m.GetSamplesRead(), aggregate.SamplesMax)), HasNewSeries: m.GetHasNewSeries(),
 	}
 	cells := make([]aggregate.Cell, total)
 	details := newDetailReader(q, m.GetDetails(), total)
@@ -246,7 +248,8 @@ func decodeTable(m *workerpb.Table, q aggregate.Query) (aggregate.Table, error) 
 			Tags:  m.GetTags()[i*tagsPerGroup : (i+1)*tagsPerGroup : (i+1)*tagsPerGroup],
 			Cells: cells[done : done+n : done+n],
 		}
-		if (n == 0) != q.HasHolds() || (i > 0 && slices.Compare(t.Groups[i-1].Tags, g.Tags) >= 0) {
+		hasRightCells := (n == 0) == q.HasHolds() || q.HasNeighbours()
+		if !hasRightCells || (i > 0 && slices.Compare(t.Groups[i-1].Tags, g.Tags) >= 0) {
 			return aggregate.Table{}, fmt.Errorf("decode table: group %d: %w", i, errMessage)
 		}
 		if err := decodeCells(m, done, g, details); err != nil {

@@ -53,8 +53,16 @@ func drawQuery(t *rapid.T) aggregate.Query {
 		GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
 		Detail:  aggregate.Detail(rapid.Uint32().Draw(t, "detail")) & aggregate.DetailAll,
 	}
+	if rapid.IntRange(0, 3).Draw(t, "rate") == 0 {
+		spec.Detail = aggregate.DetailOf([]aggregate.Aggregation{aggregate.Rate})
+	}
 	if spec.Detail&aggregate.DetailSteps == 0 {
 		spec.Detail &^= aggregate.DetailRates
+	}
+	if spec.Detail&aggregate.DetailRates == 0 {
+		spec.Detail &^= aggregate.DetailNeighbours
+	} else {
+		spec.Hold = aggregate.Hold{Now: 240, Lookback: 50}
 	}
 	if spec.Detail&aggregate.DetailHolds != 0 {
 		spec.Detail &= aggregate.DetailHolds | aggregate.DetailLead | aggregate.DetailEdges

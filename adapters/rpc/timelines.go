@@ -15,7 +15,7 @@ const (
 )
 
 // encodeTimelines returns nil unless the groups have timelines.
-func encodeTimelines(groups []aggregate.Group) *workerpb.Timelines {
+func encodeTimelines(groups []aggregate.Group, detail aggregate.Detail) *workerpb.Timelines {
 	if len(groups) == 0 || groups[0].Timeline == nil {
 		return nil
 	}
@@ -30,7 +30,7 @@ func encodeTimelines(groups []aggregate.Group) *workerpb.Timelines {
 	for i := range groups {
 		t := groups[i].Timeline
 		m.Cells = append(m.Cells, uint32(len(t.Cells)))
-		m.Margins = append(m.Margins, uint32(len(t.Margins)))
+		m.Margins = append(m.Margins, uint32(len(t.Heads)+len(t.Tails)))
 		m.Samples = append(m.Samples, t.Samples.From, t.Samples.To)
 		m.Series = append(m.Series, t.Series)
 		m.Held = append(m.Held, t.Held.High, t.Held.Low)
@@ -41,12 +41,24 @@ func encodeTimelines(groups []aggregate.Group) *workerpb.Timelines {
 				c.Change.Value.High, c.Change.Value.Low)
 			m.Counts = append(m.Counts, c.Change.Passing, c.Change.Series)
 		}
-		for _, margin := range t.Margins {
-			m.MarginTimes = append(m.MarginTimes, int64(margin.At), int64(margin.Reach-margin.At))
-			m.MarginValues = append(m.MarginValues, margin.Value)
+		for _, h := range t.Heads {
+			appendMargin(m, aggregate.Tail{At: h.At, Reach: h.Reach, Value: h.Value})
+		}
+		for _, tail := range t.Tails {
+			appendMargin(m, tail)
 		}
 	}
+	if detail&aggregate.DetailNeighbours == 0 {
+		m.MarginGraces = nil
+	}
 	return m
+}
+
+// appendMargin appends a tail, or a head in the form of one that reaches backward.
+func appendMargin(m *workerpb.Timelines, margin aggregate.Tail) {
+	m.MarginTimes = append(m.MarginTimes, int64(margin.At), int64(margin.Reach-margin.At))
+	m.MarginValues = append(m.MarginValues, margin.Value)
+	m.MarginGraces = append(m.MarginGraces, int64(margin.Grace))
 }
 
 // decodeTimelines gives each group its timeline, if q has timelines.
@@ -54,7 +66,11 @@ func decodeTimelines(m *workerpb.Timelines, q aggregate.Query, groups []aggregat
 	if !q.HasTimeline() || len(groups) == 0 {
 		return nil
 	}
-	if !hasColumnsFor(m, len(groups)) {
+	graces := 0
+	if q.HasNeighbours() {
+		graces = len(m.GetMarginValues())
+	}
+	if !hasColumnsFor(m, len(groups)) || len(m.GetMarginGraces()) != graces {
 		return fmt.Errorf("decode table: timelines: %w", errMessage)
 	}
 	if err := q.ReserveTimelines(len(groups), len(m.GetStarts()), len(m.GetMarginValues())); err != nil {
@@ -66,7 +82,8 @@ func decodeTimelines(m *workerpb.Timelines, q aggregate.Query, groups []aggregat
 		t := &timelines[i]
 		n, k := m.GetCells()[i], m.GetMargins()[i]
 		t.Cells, cells = cells[:n:n], cells[n:]
-		t.Margins, margins = margins[:k:k], margins[k:]
+		t.Heads, t.Tails = splitMargins(margins[:k:k])
+		margins = margins[k:]
 		t.Samples = metric.Interval{From: m.GetSamples()[2*i], To: m.GetSamples()[2*i+1]}
 		t.Series = m.GetSeries()[i]
 		t.Held = aggregate.Compensated{High: m.GetHeld()[2*i], Low: m.GetHeld()[2*i+1]}
@@ -107,15 +124,31 @@ func decodeTimeCells(m *workerpb.Timelines) []aggregate.TimeCell {
 	return cells
 }
 
-func decodeMargins(m *workerpb.Timelines) []aggregate.Margin {
-	margins := make([]aggregate.Margin, len(m.GetMarginValues()))
+func decodeMargins(m *workerpb.Timelines) []aggregate.Tail {
+	margins := make([]aggregate.Tail, len(m.GetMarginValues()))
 	for i := range margins {
 		at, distance := m.GetMarginTimes()[2*i], m.GetMarginTimes()[2*i+1]
-		margins[i] = aggregate.Margin{
+		margins[i] = aggregate.Tail{
 			At: metric.Timestamp(at), Reach: metric.Timestamp(at + distance), Value: m.GetMarginValues()[i],
 		}
 	}
+	for i, grace := range m.GetMarginGraces() {
+		margins[i].Grace = metric.Timestamp(grace)
+	}
 	return margins
+}
+
+// splitMargins returns the tails in the memory of margins.
+func splitMargins(margins []aggregate.Tail) (heads []aggregate.Head, tails []aggregate.Tail) {
+	tails = margins[:0]
+	for _, m := range margins {
+		if m.Reach < m.At {
+			heads = append(heads, aggregate.Head{At: m.At, Reach: m.Reach, Value: m.Value})
+		} else {
+			tails = append(tails, m)
+		}
+	}
+	return heads, tails
 }
 
 func encodeHolding(h *aggregate.Holding) *workerpb.Holding {

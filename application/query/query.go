@@ -11,6 +11,7 @@ package query
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
@@ -61,9 +62,14 @@ var errOlderNode = fault.New(fault.Unavailable, "older_node",
 		"try again once all nodes run this version").
 	WithRetryAfter(30 * time.Second)
 
-// warningOlderNode explains a rate that is computed without timelines.
-const warningOlderNode = "a node with samples of this metric runs an earlier version, so rate ignores the time " +
-	"between samples until all nodes run this version"
+// olderRates are the forms of rate that nodes of earlier releases know: a1cfe700, and those before it.
+var olderRates = []struct {
+	unknown aggregate.Detail
+	lack    string
+}{
+	{aggregate.DetailNeighbours, "omits series that are late or have a gap at an end of the range"},
+	{aggregate.DetailNeighbours | aggregate.DetailRates, "ignores the time between samples"},
+}
 
 // Service serves queries. It is safe for concurrent use and owns no goroutine.
 type Service struct {
@@ -133,15 +139,18 @@ func (s *Service) compute(
 	}
 	tables := &shardTables{ctx: ctx, service: s, need: req.Requirement, memory: memory}
 	result, err := aggregate.Compute(query, tables)
-	if !aggregate.IsUnknownDetail(err) {
-		return result, err
+	for _, older := range olderRates {
+		if !aggregate.IsUnknownDetail(err) || !slices.Contains(query.Aggregations, aggregate.Rate) {
+			break
+		}
+		query.Unknown = older.unknown
+		result, err = aggregate.Compute(query, tables)
+		result.Warnings = append(result.Warnings, "a node with samples of this metric runs an earlier version, "+
+			"so rate "+older.lack+" until all nodes run this version")
 	}
-	if query.IsTimeWeighted() {
+	if aggregate.IsUnknownDetail(err) && query.IsTimeWeighted() {
 		return aggregate.Result{}, errOlderNode.WithCause(err)
 	}
-	query.WithoutRates = true
-	result, err = aggregate.Compute(query, tables)
-	result.Warnings = append(result.Warnings, warningOlderNode)
 	return result, err
 }
 

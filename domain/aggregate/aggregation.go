@@ -78,7 +78,7 @@ var aggregations = [...]aggregation{
 	Last:     {name: "last", detail: DetailEnds, recorded: true, evaluate: last},
 	Stddev:   {name: "stddev", measure: &spread, recorded: true, evaluate: deviation},
 	Increase: {name: "increase", detail: DetailSteps | DetailLead, amount: true, evaluate: increase},
-	Rate:     {name: "rate", detail: DetailSteps | DetailLead | DetailRates, amount: true, evaluate: rateOfSteps},
+	Rate:     {name: "rate", detail: rateDetails, amount: true, evaluate: rateOfSteps},
 	Delta:    {name: "delta", detail: DetailSteps | DetailLead, amount: true, evaluate: delta},
 	TimeAvg:  {name: "time_avg", weighted: timeAverage},
 	Integral: {name: "integral", amount: true, weighted: integral},

@@ -3,7 +3,6 @@ package aggregate
 import (
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -53,9 +52,9 @@ type computation struct {
 
 // extent says how far all selected samples reach, also those of groups that the result omits.
 type extent struct {
-	windows      metric.Interval  // of the starts of their windows
-	rates, holds metric.Interval  // the hulls of the timelines' Samples
-	context      metric.Timestamp // see Query.contextOf
+	windows      metric.Interval // of the starts of their windows
+	holds        metric.Interval // the hull of the Samples of their held values
+	hasNewSeries bool            // see Table.HasNewSeries
 }
 
 func (e *extent) addWindows(t Table) {
@@ -67,7 +66,7 @@ func (e *extent) addWindows(t Table) {
 func newComputation(request Request, tables Tables) *computation {
 	return &computation{
 		Tables: tables, request: request,
-		extent: extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime},
+		extent: extent{windows: metric.NoTime, holds: metric.NoTime},
 	}
 }
 
@@ -95,7 +94,17 @@ func (c *computation) read(q Query) (Table, error) {
 	c.Settle(0)
 	t, err := c.Read(q)
 	c.samplesRead += t.SamplesRead
+	c.warn(t.Warnings...)
 	return t, err
+}
+
+// warn adds the warnings that the result does not have yet.
+func (c *computation) warn(warnings ...string) {
+	for _, w := range warnings {
+		if !slices.Contains(c.warnings, w) {
+			c.warnings = append(c.warnings, w)
+		}
+	}
 }
 
 // Settle implements Tables. It adds the memory of c to that of an inner computation.
@@ -147,39 +156,16 @@ func (c *computation) readSamples() error {
 	if err != nil {
 		return err
 	}
+	// A group is returned only if it has samples in the range, even if steps lead across it.
+	t.Groups = slices.DeleteFunc(t.Groups, func(g Group) bool { return len(g.Cells) == 0 })
 	c.kept = t.Groups
+	c.extent.hasNewSeries = c.extent.hasNewSeries || t.HasNewSeries
 	c.extent.addWindows(t)
 	c.bytes += q.groupsBytes(t.Groups)
 	if !q.HasTimeline() {
 		return nil
 	}
-	return c.completeRates(q, t)
-}
-
-// completeRates reads the context of the rates in the table of q, if they need one, and closes them.
-func (c *computation) completeRates(q Query, t Table) error {
-	samples, err := samplesOf(t)
-	if err != nil {
-		return err
-	}
-	c.extent.rates = c.extent.rates.Hull(samples)
-	c.extent.context = max(c.extent.context, q.contextOf(c.kept, c.extent.rates))
-	var wider Table
-	if c.extent.context > 0 && len(c.kept) > 0 {
-		wider, err = c.read(q.withContext(c.extent.context))
-	}
-	if c.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable {
-		c.extent.context, c.warnings = 0, []string{warningNoContext}
-	} else if err != nil {
-		return err
-	}
-	if _, err := samplesOf(wider); err != nil {
-		return err
-	}
-	for i := range wider.Groups {
-		c.bytes += wider.Groups[i].Timeline.bytes()
-	}
-	return q.closeRates(c.kept, wider.Groups, c.extent.rates)
+	return c.completeRates(q)
 }
 
 // samplesOf returns the hull of the Samples of the table's timelines, or ErrNoDetail if a group has none.
@@ -198,6 +184,9 @@ func samplesOf(t Table) (metric.Interval, error) {
 func (c *computation) readHolds() error {
 	if !c.request.IsTimeWeighted() {
 		return nil
+	}
+	if c.request.HoldLimit == 0 {
+		c.warn(warningNoHold)
 	}
 	q := c.request.holdsQuery()
 	t, err := c.read(q)

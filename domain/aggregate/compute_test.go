@@ -62,6 +62,10 @@ func (one trace) foldInto(b *aggregate.Builder, add func(*aggregate.Fold, []int6
 	}
 	first, _ := slices.BinarySearch(one.times, int64(q.Range().From()))
 	end, _ := slices.BinarySearch(one.times, int64(q.Range().To())+1)
+	if q.HasNeighbours() {
+		f.Surround(aggregate.NeighboursIn(&q, one.times, one.values))
+		return add(f, one.times[first:end], one.values[first:end])
+	}
 	for i := first - 1; i >= 0 && q.NeedsLead(); i-- {
 		if q.IsLead(one.values[i]) {
 			f.Lead(metric.Timestamp(one.times[i]), one.values[i])

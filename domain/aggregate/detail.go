@@ -13,18 +13,19 @@ type Detail uint32
 
 // The details.
 const (
-	DetailEnds   Detail = 1 << iota // the first and the last sample
-	DetailSpread                    // the sums for Stddev
-	DetailSteps                     // the sums for Increase, Rate and Delta
-	DetailNarrow                    // the counts for the query's Narrowing; the sum may be missing
-	DetailLead                      // with DetailSteps: include the step that leads into the range
-	DetailNewest                    // only the newest sample of each series counts
-	DetailEdges                     // with an ordered detail: an Edge for each series without a lead; level 4
-	DetailRates                     // with DetailSteps: a Timeline of the speeds between samples
-	DetailHolds                     // instead of partials: a Timeline of the values between samples
+	DetailEnds       Detail = 1 << iota // the first and the last sample
+	DetailSpread                        // the sums for Stddev
+	DetailSteps                         // the sums for Increase, Rate and Delta
+	DetailNarrow                        // the counts for the query's Narrowing; the sum may be missing
+	DetailLead                          // with DetailSteps: include the step that leads into the range
+	DetailNewest                        // only the newest sample of each series counts
+	DetailEdges                         // with an ordered detail: an Edge for each series without a lead; level 4
+	DetailRates                         // with DetailSteps: a Timeline of the speeds between samples
+	DetailHolds                         // instead of partials: a Timeline of the values between samples
+	DetailNeighbours                    // with DetailRates: include the steps across both ends of the range
 
 	// modifiers change how samples are folded; partials do not carry them.
-	modifiers = DetailLead | DetailNewest | DetailEdges | DetailRates | DetailHolds
+	modifiers = DetailLead | DetailNewest | DetailEdges | DetailRates | DetailHolds | DetailNeighbours
 )
 
 // ordered is the set of details that need a series' samples to be added in order.
@@ -35,7 +36,7 @@ func (d Detail) isValid() bool {
 	switch {
 	case d&DetailHolds != 0:
 		return d&^(DetailHolds|DetailLead|DetailNewest|DetailEdges) == 0
-	case d&DetailRates != 0 && d&DetailSteps == 0:
+	case d&DetailRates != 0 && d&DetailSteps == 0, d&DetailNeighbours != 0 && d&DetailRates == 0:
 		return false
 	}
 	return d&^DetailAll == 0

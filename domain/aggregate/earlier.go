@@ -73,7 +73,7 @@ func (c *computation) computeEarlier(byWindow map[metric.Timestamp][][]string) e
 		}
 	}
 	if omitted > 0 {
-		c.warnings = append(c.warnings, fmt.Sprintf("fill=previous looks up at most %d different windows before the "+
+		c.warn(fmt.Sprintf("fill=previous looks up at most %d different windows before the "+
 			"range, so the %d groups with the oldest ones begin with null; select fewer groups, use wider windows, or "+
 			"request only last", EarlierWindowsMax, omitted))
 	}

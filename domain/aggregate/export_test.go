@@ -11,7 +11,7 @@ func SetHeldLeft(b *Builder, n int) { b.heldLeft = n }
 // Finish completes a one-round search. Exact quantiles, which need more rounds, return ErrNoDetail here.
 func Finish(q Query, t Table, aggregations []Aggregation, fill Fill) (Result, error) {
 	f := newFinisher(Request{Query: q, Aggregations: aggregations, Fill: fill})
-	all := extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime}
+	all := extent{windows: metric.NoTime, holds: metric.NoTime}
 	all.addWindows(t)
 	return f.finish(t.Groups, all)
 }

@@ -105,6 +105,14 @@ func (f *Fold) Lead(at metric.Timestamp, value float64) {
 // Continue records that the series has a finite sample after the range; see Query.Later.
 func (f *Fold) Continue() { f.hold.holding.Continues = true }
 
+// Surround starts the fold of a query that HasNeighbours. It must be called first.
+func (f *Fold) Surround(n *Neighbours) {
+	f.rate.Neighbours = *n
+	if n.IsLed {
+		f.Lead(n.lead.At, n.lead.Value)
+	}
+}
+
 // Add adds a sample inside the query's range, if it is finite and passes the query's condition on values. If
 // Query.Ordered is true, the samples of a series must be added ascending by time, and in log order at the same time, in
 // one fold. It returns ErrTooManySamples, ErrTooManyCells, ErrTooManyWindows or ErrTooManyHeld over a limit.
@@ -117,6 +125,9 @@ func (f *Fold) Add(at metric.Timestamp, value float64) error {
 		return err
 	}
 	if !isFinite(value) || f.where.op != 0 && !f.where.Passes(value) {
+		if f.hasRates {
+			f.rate.addMarker(&b.query, Point{At: at, Value: value})
+		}
 		return nil
 	}
 	if f.cell == nil || at < f.start || at >= f.end {
@@ -336,7 +347,7 @@ func (f *Fold) enterCell(at metric.Timestamp, value float64) {
 			f.grown.add(-value, 0)
 		}
 	} else if f.hasRates && !f.isDelta {
-		f.rate.timeline.spreadStep(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value})
+		f.rate.addStep(Point{At: f.lastAt, Value: f.value}, Point{At: at, Value: value})
 	}
 	f.base, f.rate.opening = f.value, value
 	if f.detail&DetailEnds == 0 {
@@ -376,15 +387,37 @@ func (f *Fold) finish() {
 	case f.hasHolds && f.hold.holding != noHolding:
 		b.addEdge(Edge{Series: f.series, Holding: new(f.hold.holding)})
 	case f.detail&ordered != 0 && f.cell != nil:
-		e := Edge{
-			Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value},
-			Increase: f.grown, Steps: f.rate.steps,
-		}
-		if needsJoin {
+		if e := f.edge(); needsJoin {
 			b.addEdge(e)
 		} else if f.detail&DetailSteps != 0 {
-			f.group.endSteps(f.cell.more.Steps, &e, f.isDelta)
+			f.endSteps(&e)
 		}
+	case b.query.HasNeighbours() && !f.isDelta: // without a sample in the range
+		e := f.edge()
+		e.First = f.rate.oldest
+		if hasStep := f.led && (e.Continues || e.Steps.Last.Micros > 0); b.query.NeedsEdges() && !hasStep {
+			b.addEdge(e)
+		} else {
+			f.rate.end(&e)
+		}
+	}
+}
+
+// edge returns what the fold knows of its series, with an ordered detail.
+func (f *Fold) edge() Edge {
+	return Edge{
+		Series: f.series, First: Point{f.firstAt, f.firstValue}, Last: Point{f.lastAt, f.value}, IsEmpty: !f.some,
+		Increase: f.grown, Steps: f.rate.steps, Sequel: f.rate.Sequel,
+	}
+}
+
+// endSteps adds what depends on the whole series.
+func (f *Fold) endSteps(e *Edge) {
+	f.cell.more.Steps.Slope.add(e.slope(), 0)
+	if f.hasRates && f.isDelta {
+		f.rate.endDeltas(e)
+	} else if f.hasRates {
+		f.rate.end(e)
 	}
 }
 
@@ -392,12 +425,4 @@ func (f *Fold) finish() {
 func (b *Builder) addEdge(e Edge) {
 	b.edges = append(b.edges, e)
 	b.fail(b.charge(e.bytes()))
-}
-
-// endSteps adds what depends on a whole series. last has the steps of the cell with its last sample.
-func (h GroupHandle) endSteps(last *Steps, e *Edge, isDelta bool) {
-	last.Slope.add(e.slope(), 0)
-	if h.b.query.HasTimeline() {
-		h.timeline().endRate(e, isDelta)
-	}
 }

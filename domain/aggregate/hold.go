@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -25,20 +24,28 @@ var ErrDeltaNotHeld = fault.New(fault.Unprocessable, "delta_series",
 	"time_avg, integral and duration need values that hold until the next sample, but the samples of a delta series "+
 		"are increments; use sum or rate, or select only the other series")
 
-// Hold says how long values hold, for a query with DetailHolds. A value always ends with the next sample or stale marker
-// of its series.
+// warningNoHold says what a request without a limit has assumed.
+const warningNoHold = "without hold, a value holds across any gap, and for a day after the last sample of its " +
+	"series; if silence means gone, set a limit above the sample interval, such as hold=15m; if it means unchanged, " +
+	"set hold=forever, which also counts series that were replaced"
+
+// Hold says how long values and speeds hold, for a query that HasTimeline. They always end with the next sample or
+// stale marker of their series.
 type Hold struct {
 	// Limit bounds the time of every value, in microseconds. If it is 0, only the last value of a series is bounded, by
 	// HoldAfterLast.
 	Limit int64
-	// Now bounds the last value of a series. Rates need it, too.
+	// Now bounds the last value or speed of a series.
 	Now metric.Timestamp
 	// EndsWithSamples lets a range with an open end end at the last selected sample.
 	EndsWithSamples bool
+	// Lookback is how long before Now the last sample of a counter may lie, in microseconds, if the range has none.
+	Lookback int64
 }
 
 func (h Hold) isValid() bool {
-	return h.Limit >= 0 && h.Limit <= HoldForever && metric.AllTime.Contains(int64(h.Now))
+	return min(h.Limit, h.Lookback) >= 0 && max(h.Limit, h.Lookback) <= HoldForever &&
+		metric.AllTime.Contains(int64(h.Now))
 }
 
 // afterLast returns how long the last value of a series holds.
@@ -52,41 +59,6 @@ func (q Query) HasHolds() bool { return q.detail&DetailHolds != 0 }
 
 // Hold returns how long values hold.
 func (q Query) Hold() Hold { return q.hold }
-
-// ActiveFrom returns a time such that series whose last sample is earlier add nothing to the table.
-func (q Query) ActiveFrom() metric.Timestamp {
-	if !q.HasHolds() || q.OnlyNewest() {
-		return q.span.From()
-	}
-	return max(q.span.From()-q.hold.afterLast(), metric.TimestampMin)
-}
-
-// LeadsFrom returns the time before which no lead is needed.
-func (q Query) LeadsFrom() metric.Timestamp {
-	if q.HasHolds() && q.hold.Limit > 0 {
-		return q.ActiveFrom()
-	}
-	return metric.TimestampMin
-}
-
-// IsLead reports whether a sample with this value can be a lead, or a newest sample.
-func (q Query) IsLead(value float64) bool {
-	if q.HasHolds() {
-		return isFinite(value) || endsValue(value)
-	}
-	return isFinite(value) && q.where.Passes(value)
-}
-
-// Later returns a query for all samples after the range of q. It returns false unless folds of q need to know whether
-// their series has any; see Fold.Continue.
-func (q Query) Later() (Query, bool) {
-	if !q.HasHolds() || q.OnlyNewest() || q.span.To() == metric.TimestampMax {
-		return Query{}, false
-	}
-	q.span = calendar.Between(q.span.To()+1, metric.TimestampMax)
-	q.window, q.where, q.detail = calendar.Window{}, Where{}, 0
-	return q, true
-}
 
 // Holding is what the samples of a series in some time mean for the values before and after it.
 type Holding struct {

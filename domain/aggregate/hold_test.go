@@ -96,6 +96,28 @@ func TestHowLongValuesHold(t *testing.T) {
 	open := days
 	open.Query = open.Query.Within(calendar.AllTime())
 	f("up to the last sample", open, hourly(t, "a", 6, 1, 30, 2, 36, 0), "1,64800! 1.5,43200!")
+
+	since, steady := today, hourly(t, "a", 0, 7, 30, 9)
+	since.Query, since.EndsNow = since.Query.Within(mustRange(t, 0, metric.TimestampMax)), true
+	f("from a relative time up to now", since, steady, "7,64800!")
+	since.Now = 0
+	f("from now into the future", since, steady, "7,86400! 7,21600!")
+
+	for missing, want := range map[int64]string{second: "7,86400", second / 1000: "7,86400", 2 * second: "7,86398!"} {
+		days.Query = days.Query.Within(mustRange(t, 0, metric.Timestamp(24*hour-missing)))
+		f("to the last second of a day", days, steady, want)
+	}
+}
+
+func TestOnlyRequestsWithoutHoldAreWarned(t *testing.T) {
+	req := between(t, 0, 72, 24, "integral,duration")
+	req.Ranking = &aggregate.Ranking{Count: 1}
+	for limit, want := range map[int64]int{0: 1, minute: 0, aggregate.HoldForever: 0} {
+		req.HoldLimit = limit
+		if result, err := search(req, hourly(t, "a", 1, 7)); err != nil || len(result.Warnings) != want {
+			t.Errorf("hold of %d µs: %v with the warnings %q, want %d", limit, err, result.Warnings, want)
+		}
+	}
 }
 
 func TestDeltaSeriesDoNotHold(t *testing.T) {

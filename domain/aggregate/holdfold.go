@@ -86,7 +86,7 @@ func (f *holdFold) end() {
 	}
 	s := q.heldSegment(h.Last, min(h.Stale, h.Last.At+q.hold.afterLast(), q.hold.Now))
 	if q.hold.EndsWithSamples && s.end > s.start && s.end > t.Samples.Last() {
-		t.addMargin(Margin{At: s.start, Reach: s.end, Value: s.value})
+		t.addTail(Tail{At: s.start, Reach: s.end, Value: s.value})
 		return
 	}
 	t.addAfterLast(s)
@@ -109,17 +109,17 @@ func (q *Query) heldSegment(p Point, until metric.Timestamp) segment {
 	return segment{period: inside, value: p.Value, passes: q.where.Passes(p.Value)}
 }
 
-// closeHolds adds the margins of the merged timelines, up to the last selected sample, and returns the groups that then
+// closeHolds adds the tails of the merged timelines, up to the last selected sample, and returns the groups that then
 // have a value or a sample in the range. samples is the hull of the Samples of all selected groups.
 func (q Query) closeHolds(groups []Group, samples metric.Interval) ([]Group, error) {
 	b := NewBuilder(q)
 	kept := groups[:0]
 	for _, g := range groups {
 		t := timelineBuilder{Timeline: g.Timeline, b: b}
-		for _, m := range t.Margins {
-			t.addAfterLast(q.heldSegment(Point{At: m.At, Value: m.Value}, min(m.Reach, samples.Last())))
+		for _, tail := range t.Tails {
+			t.addAfterLast(q.heldSegment(Point{At: tail.At, Value: tail.Value}, min(tail.Reach, samples.Last())))
 		}
-		t.Margins = nil
+		t.Tails = nil
 		t.sort()
 		if !t.isEmpty() {
 			kept = append(kept, g)

@@ -2,7 +2,6 @@ package aggregate
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -21,6 +20,10 @@ type Edge struct {
 	Increase    Compensated // from First to Last
 	Steps       OuterSteps  // with DetailRates
 	Holding     *Holding    // with DetailHolds, instead of the numbers above
+
+	// With DetailNeighbours. First and Last may then lie before the range, and mean nothing if IsEmpty.
+	Sequel
+	IsEmpty bool
 }
 
 func (e *Edge) bytes() int64 { return edgeBytes + int64(len(e.Series.Key())) }
@@ -60,6 +63,8 @@ type Joiner struct {
 	builder *Builder
 	series  map[string]*joined // by key
 	order   []*joined          // in order of appearance, so that sums are reproducible
+
+	searched metric.Timestamp // how far after the range NextQuery has got
 }
 
 // joined is a series in all tables so far.
@@ -67,11 +72,13 @@ type joined struct {
 	Edge
 	lead Point
 	led  bool
+	// hasSequel says that a table has had both a sample and the Sequel, so that no NextQuery is needed.
+	hasSequel bool
 }
 
 // NewJoiner returns an empty joiner for the table of q.
 func NewJoiner(q Query) *Joiner {
-	return &Joiner{builder: NewBuilder(q), series: map[string]*joined{}}
+	return &Joiner{builder: NewBuilder(q), series: map[string]*joined{}, searched: q.span.To()}
 }
 
 // Add merges a table of Query.WithEdges. If the query HasSteps, its samples must follow those of the table before,
@@ -103,6 +110,7 @@ func (j *Joiner) seriesOf(e Edge) (s *joined, isNew bool) {
 
 func (j *Joiner) extend(e Edge) error {
 	s, isNew := j.seriesOf(e)
+	s.hasSequel = s.hasSequel || (e.Continues && !e.IsEmpty)
 	if isNew {
 		return j.builder.err
 	}
@@ -116,9 +124,18 @@ func (j *Joiner) extend(e Edge) error {
 		*s.Holding = f.holding
 		return j.builder.err
 	}
+	s.merge(e.Sequel)
+	if e.IsEmpty {
+		return nil
+	}
+	if s.IsEmpty {
+		e.Sequel = s.Sequel
+		s.Edge = e
+		return nil
+	}
 	err = j.step(group, s, s.Last, e.First)
 	s.Steps.add(stepBetween(s.Last, e.First))
-	s.Steps.add(e.Steps.Last)
+	s.Steps.join(e.Steps)
 	s.Last = e.Last
 	s.Increase.Add(e.Increase)
 	return err
@@ -135,7 +152,8 @@ func (j *Joiner) step(group GroupHandle, s *joined, from, to Point) error {
 		return err
 	}
 	if j.builder.query.HasTimeline() {
-		group.timeline().spreadStep(from, to)
+		rate := rateFold{timeline: group.timeline()}
+		rate.addStep(from, to)
 	}
 	var reset Compensated
 	if to.Value < from.Value {
@@ -157,109 +175,6 @@ func stepsAt(group GroupHandle, at metric.Timestamp) (*Steps, error) {
 	return cell.more.Steps, nil
 }
 
-// newestEdges returns q for the newest sample of each series, as an edge. With DetailHolds that may be a stale marker.
-func (q Query) newestEdges(detail Detail) Query {
-	q.groupBy, q.listed, q.detail = nil, nil, detail|DetailNewest|DetailEdges
-	return q
-}
-
-// leadsQuery returns the query for the leads of all series.
-func (j *Joiner) leadsQuery() Query {
-	if q := j.builder.query; q.HasHolds() {
-		return q.Earlier().newestEdges(DetailHolds)
-	}
-	return j.builder.query.Earlier().newestEdges(DetailEnds)
-}
-
-// LeadQuery returns the query for the leads that are still missing, or false if none is needed. It is not for leads
-// that ActiveQuery finds.
-func (j *Joiner) LeadQuery() (Query, bool) {
-	if q := j.builder.query; !q.NeedsLead() || q.hold.Limit > 0 {
-		return Query{}, false
-	}
-	lacking := slices.DeleteFunc(slices.Clone(j.order), func(s *joined) bool { return s.led })
-	if len(lacking) == 0 {
-		return Query{}, false
-	}
-	// Leads of other series are ignored, so any wider selection is right, too.
-	return j.leadsQuery().narrowedBy(commonTags(lacking)), true
-}
-
-// commonTags returns a matcher for each tag key that all series have, with their values.
-func commonTags(series []*joined) (matchers []metric.Matcher) {
-	first := series[0].Series.Tags()
-	for i := range first.Len() {
-		key, values := first.At(i).Key, map[string]bool{}
-		for _, s := range series {
-			value, _ := s.Series.Tags().Get(key)
-			values[value] = true
-		}
-		matchers = appendAnyOf(matchers, key, values)
-	}
-	return matchers
-}
-
-// AddLeads takes a table of LeadQuery, for any part of its range.
-func (j *Joiner) AddLeads(t Table) error {
-	for _, e := range t.Edges {
-		lead := e.Last
-		if e.Holding != nil {
-			lead = e.Holding.newest()
-		}
-		if s := j.series[e.Series.Key()]; s != nil && (!s.led || lead.At >= s.lead.At) {
-			s.lead, s.led = lead, true
-		}
-	}
-	return nil
-}
-
-// ActiveQuery returns the query for the leads from Query.ActiveFrom on, which count even if their series has no later
-// sample. It returns false if there are none. No table that the joiner gets may then have had leads.
-func (j *Joiner) ActiveQuery() (Query, bool) {
-	q := j.builder.query
-	if q.ActiveFrom() == q.span.From() {
-		return Query{}, false
-	}
-	leads := j.leadsQuery()
-	leads.span, _ = leads.span.Since(q.ActiveFrom())
-	return leads, true
-}
-
-// AddActive takes a table of ActiveQuery, for any part of its range. It follows all calls of Add.
-func (j *Joiner) AddActive(t Table) error {
-	for _, e := range t.Edges {
-		j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
-	}
-	return cmp.Or(j.builder.err, j.AddLeads(t))
-}
-
-// LaterQuery returns the query for the series that have samples after the range, or false if they do not matter. It is
-// needless if the last table has had such edges; see Holding.Continues.
-func (j *Joiner) LaterQuery() (Query, bool) {
-	q, needed := j.builder.query.Later()
-	if q.hold.Limit > 0 { // The joiner has all series that can count.
-		if len(j.order) == 0 {
-			return Query{}, false
-		}
-		q = q.narrowedBy(commonTags(j.order))
-	}
-	return q.newestEdges(DetailEnds), needed
-}
-
-// AddLater takes a table of LaterQuery, for any part of its range. It follows all calls of Add and AddActive.
-func (j *Joiner) AddLater(t Table) error {
-	for _, e := range t.Edges {
-		s := j.series[e.Series.Key()]
-		if s == nil && j.builder.query.hold.Limit == 0 { // A value of any age may hold through the range.
-			s, _ = j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
-		}
-		if s != nil {
-			s.Holding.Continues = true
-		}
-	}
-	return j.builder.err
-}
-
 // Table returns the finished table. The joiner must not be used afterwards.
 func (j *Joiner) Table() (Table, error) {
 	for _, s := range j.order {
@@ -278,21 +193,48 @@ func (j *Joiner) Table() (Table, error) {
 	return j.builder.Table(), nil
 }
 
+// isSampled reports whether the tables have a sample of a series with steps in the range.
+func (j *Joiner) isSampled(s *joined) bool {
+	return !s.IsEmpty && s.Last.At >= j.builder.query.span.From()
+}
+
+// withLead returns the edge of a series from its lead on, except for its Increase.
+func (s *joined) withLead() Edge {
+	e := s.Edge
+	switch {
+	case !s.led:
+	case e.IsEmpty:
+		e.First, e.Last, e.IsEmpty = s.lead, s.lead, false
+	default:
+		e.Steps.prepend(stepBetween(s.lead, e.First))
+		e.First = s.lead
+	}
+	return e
+}
+
 func (j *Joiner) endSteps(group GroupHandle, s *joined) error {
-	if s.led {
+	if s.led && j.isSampled(s) {
 		if err := j.step(group, s, s.lead, s.First); err != nil {
 			return err
 		}
-		steps := OuterSteps{}
-		steps.add(stepBetween(s.lead, s.First))
-		steps.add(s.Steps.Last)
-		s.First, s.Steps = s.lead, steps
 	}
-	last, err := stepsAt(group, s.Last.At)
-	if err == nil {
-		group.endSteps(last, &s.Edge, s.Series.Tags().IsDelta())
+	e := s.withLead()
+	if j.isSampled(s) {
+		last, err := stepsAt(group, s.Last.At)
+		if err != nil {
+			return err
+		}
+		last.Slope.add(e.slope(), 0)
 	}
-	return err
+	if !j.builder.query.HasTimeline() {
+		return nil
+	}
+	if rate := (rateFold{timeline: group.timeline()}); s.Series.Tags().IsDelta() {
+		rate.endDeltas(&e)
+	} else {
+		rate.end(&e)
+	}
+	return nil
 }
 
 func (s *joined) endHolding(group GroupHandle) {

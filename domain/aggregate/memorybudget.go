@@ -17,11 +17,11 @@ const (
 	sumBytes    = 16 // of a Measure
 	targetBytes = 80
 	heldBytes   = 8
-	edgeBytes   = 304 // including its series, except for the key
+	edgeBytes   = 360 // including its series, except for the key
 
-	timelineBytes = 120
+	timelineBytes = 160
 	timeCellBytes = 96
-	marginBytes   = 24
+	marginBytes   = 32 // of a Head or a Tail
 )
 
 // reserveStepMax bounds how much a builder reserves ahead of its needs.

@@ -53,7 +53,7 @@ type QuerySpec struct {
 	Detail   Detail   // what the partials must carry besides count, sum, minimum and maximum
 	// Narrowing lists the spans to count per cell. It must be set exactly when Detail has DetailNarrow.
 	Narrowing Narrowing
-	Hold      Hold       // with DetailHolds; with DetailRates only Now
+	Hold      Hold       // with DetailHolds or DetailRates
 	Groups    [][]string // see Query.ListedGroups; none: all groups
 }
 

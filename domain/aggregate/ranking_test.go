@@ -43,7 +43,10 @@ func TestTopOfManyGroups(t *testing.T) {
 	f := func(query aggregate.Request, want ...string) {
 		t.Helper()
 		query.Query = q
-		result, err := aggregatetest.Compute(query, func(q aggregate.Query) (aggregate.Table, error) { return nodes(q), nil })
+		result, err := aggregatetest.Compute(
+			query,
+			func(q aggregate.Query) (aggregate.Table, error) { return nodes(q), nil },
+		)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,138 +1,184 @@
 package aggregate
 
 import (
+	"math"
 	"slices"
+	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Step is the growth of a counter from one sample to the next.
-type Step struct {
-	Micros int64
-	Growth float64
+const (
+	rateDetails = DetailSteps | DetailLead | DetailRates | DetailNeighbours
+
+	// graceSteps and graceMax bound the grace of a late series. They cover a batch a minute of samples 10 s apart.
+	graceSteps = 7
+	graceMax   = 70 * time.Second
+	// recentMax is how long a series counts as new. A silent one may have been replaced by it, so none gets a grace.
+	recentMax = 4 * time.Minute
+	// lookbackMin is the Hold.Lookback of the first round, which covers the reach of hourly series.
+	lookbackMin = 2 * time.Hour
+)
+
+// warningNoLookback explains a rate whose second round has exceeded a limit.
+const warningNoLookback = "rate omits series that have been silent for over two hours and have no sample in the " +
+	"range, because they exceed a limit; select fewer series, or use a longer range"
+
+// IsRecent reports whether a time is less than four minutes before now, or later.
+func (h Hold) IsRecent(at metric.Timestamp) bool { return int64(h.Now-at) < recentMax.Microseconds() }
+
+// isNew reports whether a series with this first sample has just begun. One with a clock that is far ahead has not.
+func (h Hold) isNew(first metric.Timestamp) bool {
+	return h.IsRecent(first) && int64(first-h.Now) < recentMax.Microseconds()
 }
 
-func stepBetween(from, to Point) Step {
-	if to.Value < from.Value { // a reset to zero
-		from.Value = 0
+// isAlive reports whether the series is taken to be reporting still.
+func (t Tail) isAlive(now metric.Timestamp) bool { return t.At <= now && now <= t.Reach+t.Grace }
+
+// completeRates closes the timelines of the kept groups, which are from the table of q.
+func (c *computation) completeRates(q Query) error {
+	if slices.ContainsFunc(c.kept, func(g Group) bool { return g.Timeline == nil }) {
+		return ErrNoDetail
 	}
-	return Step{Micros: int64(to.At - from.At), Growth: to.Value - from.Value}
-}
-
-// speed returns the growth per second of a step with a duration.
-func (s Step) speed() float64 { return s.Growth / seconds(metric.Timestamp(s.Micros)) }
-
-// reach returns how far from the end of the range a series with this first or last step counts as reporting up to that
-// end: one and a half steps.
-func (s Step) reach() metric.Timestamp { return metric.Timestamp(s.Micros + s.Micros/2) }
-
-const microsPerSecond = int64(1_000_000)
-
-func seconds(micros metric.Timestamp) float64 { return float64(micros) / float64(microsPerSecond) }
-
-// OuterSteps are the first and the last step of a series that have a duration. Both are zero if it has none.
-type OuterSteps struct{ First, Last Step }
-
-// add adds the next step.
-func (o *OuterSteps) add(s Step) {
-	if s.Micros == 0 {
-		return
+	if err := c.readSparseTails(q); err != nil {
+		return err
 	}
-	if o.First.Micros == 0 {
-		o.First = s
-	}
-	o.Last = s
-}
-
-// addAll adds the steps from a sample to the next ones. It looks only at the outer steps.
-func (o *OuterSteps) addAll(before Point, times []int64, values []float64) {
-	stepTo := func(i int) Step {
-		from := before
-		if i > 0 {
-			from = Point{At: metric.Timestamp(times[i-1]), Value: values[i-1]}
-		}
-		return stepBetween(from, Point{At: metric.Timestamp(times[i]), Value: values[i]})
-	}
-	for i := 0; i < len(times) && o.First.Micros == 0; i++ {
-		o.add(stepTo(i))
-	}
-	for i := range slices.Backward(times) {
-		if s := stepTo(i); s.Micros > 0 {
-			o.Last = s
-			return
-		}
-	}
-}
-
-// closeRates completes the merged timelines. contexts has the groups of Query.withContext, if that was needed. samples
-// is the hull of the Samples of all selected groups, without the context.
-func (q Query) closeRates(groups, contexts []Group, samples metric.Interval) error {
 	b := NewBuilder(q)
-	for i := range groups {
-		g := &groups[i]
-		plain := g.Timeline
-		if plain.Samples.IsEmpty() {
-			continue
+	for _, g := range c.kept {
+		t := timelineBuilder{Timeline: g.Timeline, b: b}
+		if c.extent.hasNewSeries {
+			for i := range t.Tails {
+				t.Tails[i].Grace = 0
+			}
 		}
-		if wider, found := findGroup(contexts, g.Tags); found {
-			g.Timeline = wider.Timeline
-			timelineBuilder{Timeline: g.Timeline, b: b}.unframe(plain)
-		}
-		timelineBuilder{Timeline: g.Timeline, b: b}.closeRate(plain, samples)
+		t.closeRate()
 	}
 	return b.err
 }
 
-// closeRate sets the period of a timeline, and adds its margins: a series that reports up to an end of the range keeps
-// its speed until there. plain is t, or else the timeline without the context.
-func (t timelineBuilder) closeRate(plain *Timeline, samples metric.Interval) {
-	q, to := &t.b.query, t.b.query.span.To()
-	t.period = period{start: max(q.span.From(), t.Samples.First()), end: min(to+1, t.Samples.Last())}
-	end := t.period.end
-	if !q.window.IsZero() {
-		t.period = q.ratePeriod(samples)
-		end = t.period.end
-		if end <= to && end == max(t.period.start, q.window.Start(end)) {
-			t.addLastInstant(plain)
-		}
-		if t.Timeline != plain && q.hasEnded() { // steps out of the range have filled all of it
-			t.period.end = to + 1
+// readSparseTails looks further back for the groups that have series with longer steps than q has allowed for, since
+// others like them may be alive without a sample in the range.
+func (c *computation) readSparseTails(q Query) error {
+	var sparse [][]string
+	wider, now, searched := q.WithoutWindows(q.detail&rateDetails), q.hold.Now, q.ActiveFrom()
+	for _, g := range c.kept {
+		if lookback := g.Timeline.longestReach(now); now-lookback < searched {
+			sparse = append(sparse, g.Tags)
+			wider.hold.Lookback = max(wider.hold.Lookback, min(int64(lookback), HoldForever))
 		}
 	}
-	for _, m := range t.Margins {
-		// A series with a fast clock puts the end into the future, which no other can have reached.
-		isReporting := m.Reach >= end || (m.At <= q.hold.Now && m.Reach >= q.hold.Now)
-		s := segment{value: m.Value, passes: true}
-		switch {
-		case m.Reach < m.At && m.Reach <= t.period.start && m.At <= to:
-			s.period = period{start: t.period.start, end: m.At}
-		case m.Reach > m.At && isReporting:
-			s.period = period{start: max(m.At, t.period.start), end: t.period.end}
-		}
-		t.addSegment(s)
+	if wider.ActiveFrom() == searched {
+		return nil
 	}
-	t.Margins = nil
+	found, err := c.read(wider.OfGroups(sparse))
+	if c.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable {
+		c.warn(warningNoLookback)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, g := range c.kept {
+		if more, ok := findGroup(found.Groups, g.Tags); ok {
+			from := now - g.Timeline.longestReach(now) // Another group may have needed more.
+			g.Timeline.Tails = append(g.Timeline.Tails, slices.DeleteFunc(more.Timeline.Tails, func(t Tail) bool {
+				return t.At < from || t.At >= searched
+			})...)
+		}
+	}
+	return nil
+}
+
+// longestReach returns the longest time for which one of the series that are alive may be silent.
+func (t *Timeline) longestReach(now metric.Timestamp) (longest metric.Timestamp) {
+	for _, tail := range t.Tails {
+		if tail.isAlive(now) {
+			longest = max(longest, tail.Reach-tail.At)
+		}
+	}
+	return longest
+}
+
+// closeRate sets the period of a merged timeline, and adds the heads and tails that count.
+func (t timelineBuilder) closeRate() {
+	from, now := t.b.query.span.From(), t.b.query.hold.Now
+	t.Tails = slices.DeleteFunc(t.Tails, func(tail Tail) bool { return tail.At < from && !tail.isAlive(now) })
+	for _, tail := range t.Tails {
+		if tail.At < from { // Its node could not tell that the series counts.
+			t.Series++
+			t.Samples = t.Samples.Hull(metric.Between(tail.At, tail.At))
+		}
+	}
+	if t.Samples.IsEmpty() {
+		return
+	}
+	t.chooseStart()
+	t.chooseEnd()
+	for _, h := range t.Heads {
+		t.addSegment(segment{period: period{start: t.period.start, end: h.At}, value: h.Value, passes: true})
+	}
+	for _, tail := range t.Tails {
+		inside := period{start: max(tail.At, t.period.start), end: t.period.end}
+		t.addSegment(segment{period: inside, value: tail.Value, passes: true})
+	}
+	t.Heads, t.Tails = nil, nil
 	t.sort()
 }
 
-// ratePeriod returns the time by whose parts the growth in windows is divided.
-func (q Query) ratePeriod(samples metric.Interval) period {
-	p := period{start: q.span.From(), end: samples.Last()}
-	if p.start == metric.TimestampMin {
-		p.start = samples.First()
+// chooseStart sets the start of the period, and keeps the heads that are extended to it. They are if it is the group's
+// first sample, so that staggered series begin together.
+func (t timelineBuilder) chooseStart() {
+	q := &t.b.query
+	t.period.start = q.span.From()
+	shrinks := (q.window.IsZero() || q.span.From() == metric.TimestampMin) && t.Samples.First() >= q.span.From()
+	if shrinks {
+		t.period.start = t.Samples.First()
 	}
-	if q.span.To() != metric.TimestampMax {
-		p.end = min(q.rangeEnd(), max(q.hold.Now, p.end))
+	extends := shrinks || !q.HasNeighbours()
+	t.Heads = slices.DeleteFunc(t.Heads, func(h Head) bool { return !extends || h.Reach > t.period.start })
+}
+
+// chooseEnd sets the end of the period, and keeps the tails that are extended to it: those that are alive, and those
+// that reach an end after which nothing is known.
+func (t timelineBuilder) chooseEnd() {
+	q, last := &t.b.query, t.Samples.Last()
+	to, now, hasWindows := q.span.To(), q.hold.Now, !q.window.IsZero()
+	end := min(q.rangeEnd(), max(now, last))
+	shrinks := (!hasWindows || to == metric.TimestampMax) && last <= to
+	if shrinks {
+		end = last
 	}
-	return p
+	extends := shrinks || to >= now || !q.HasNeighbours()
+	t.Tails = slices.DeleteFunc(t.Tails, func(tail Tail) bool {
+		hasLastInstant := tail.At == end && last == end
+		return !tail.isAlive(now) && !(extends && tail.Reach >= end) && !hasLastInstant
+	})
+
+	t.certain = math.MaxInt64
+	if shrinks && hasWindows {
+		if len(t.Tails) > 0 && !slices.ContainsFunc(t.Tails, func(tail Tail) bool { return !tail.isAlive(now) }) {
+			end = max(end, now) // Otherwise filled windows would show a late group as ended.
+		}
+		t.certain = end
+	}
+	for _, tail := range t.Tails {
+		if needsGrace := tail.Reach < now && tail.isAlive(now); needsGrace {
+			t.certain = min(t.certain, tail.At)
+		}
+	}
+	t.period.end = end
+	if hasWindows && end <= to && end == max(t.period.start, q.window.Start(end)) {
+		t.addLastInstant()
+	}
 }
 
 // addLastInstant gives one instant to a last window that would have no part of the range, as when that ends on the
-// hour. Without margins and context, all its growth is that of steps without a duration. An instant cannot divide that,
+// hour. So far, all its growth is that of steps without a duration. An instant cannot divide that,
 // so the whole window does.
-func (t timelineBuilder) addLastInstant(plain *Timeline) {
-	if n := len(plain.Cells); n > 0 && plain.Cells[n-1].end > t.period.end {
-		sudden, c := plain.Cells[n-1].Area, t.cell(t.period.end)
+func (t timelineBuilder) addLastInstant() {
+	if n := len(t.Cells); n > 0 && t.Cells[n-1].end > t.period.end {
+		sudden, c := t.Cells[n-1].Area, t.cell(t.period.end)
 		c.Area.add(-sudden.High, -sudden.Low)
 		c.Deltas.add((sudden.High+sudden.Low)/float64(microsPerSecond), 0)
 	}
@@ -142,6 +188,11 @@ func (t timelineBuilder) addLastInstant(plain *Timeline) {
 // partOf returns the part of a window that lies in the timeline's period.
 func (t *Timeline) partOf(w period) metric.Timestamp {
 	return min(w.end, t.period.end) - max(w.start, t.period.start)
+}
+
+// isPartial reports whether the rate in a window covers only a part of it, or rests on a grace. t may be nil.
+func (t *Timeline) isPartial(w period) bool {
+	return t != nil && t.partOf(w) > 0 && (w.start < t.period.start || w.end > t.certain)
 }
 
 // rateIn returns the rate in a window, given its integrals.

@@ -4,9 +4,9 @@ import "github.com/raftmetrics/raftmetrics/domain/metric"
 
 // rateFold adds the steps of one counter to a timeline.
 type rateFold struct {
-	timeline timelineBuilder
-	opening  float64 // the first value in the current window
-	steps    OuterSteps
+	timeline   timelineBuilder
+	opening    float64 // the first value in the current window
+	Neighbours         // its steps and stale marker go on to include the samples in the range
 }
 
 // addWithin adds the growth between the samples of the window at start, which needs no spreading. The other arguments
@@ -29,32 +29,97 @@ func (f *rateFold) addDeltas(start metric.Timestamp, sum Compensated) {
 	}
 }
 
-// spreadStep spreads the growth between two samples at different times evenly over that time.
-func (t timelineBuilder) spreadStep(from, to Point) {
-	inside := period{start: max(from.At, t.b.query.span.From()), end: to.At}
-	t.addSegment(segment{period: inside, value: stepBetween(from, to).speed(), passes: true})
+// addStep spreads the growth between two samples at different times evenly over that time.
+func (f *rateFold) addStep(from, to Point) {
+	q := &f.timeline.b.query
+	inside := period{start: max(from.At, q.span.From()), end: min(to.At, q.rangeEnd())}
+	f.timeline.addSegment(segment{period: inside, value: stepBetween(from, to).speed(), passes: true})
 }
 
-// endRate completes the rate of a whole series. It keeps only margins that may reach an end of the range.
-func (t timelineBuilder) endRate(e *Edge, isDelta bool) {
-	if isDelta {
-		if t.b.query.window.IsZero() {
-			t.cell(e.Last.At).Deltas.add(e.slope(), 0)
-		}
+// endDeltas completes the rate of a whole delta series.
+func (f *rateFold) endDeltas(e *Edge) {
+	if f.timeline.b.query.window.IsZero() {
+		f.timeline.cell(e.Last.At).Deltas.add(e.slope(), 0)
+	}
+}
+
+// end completes the rate of a whole counter, whose edge includes its lead.
+func (f *rateFold) end(e *Edge) {
+	t, q := f.timeline, &f.timeline.b.query
+	t.b.hasNewSeries = t.b.hasNewSeries || (q.HasNeighbours() && f.isNew(e))
+	if e.IsEmpty {
 		return
 	}
-	t.Series++
-	t.Samples = t.Samples.Hull(metric.Between(e.First.At, e.Last.At))
+	if e.Continues {
+		f.addStepOut(e)
+		e.Steps.add(stepBetween(e.Last, e.Next))
+		e.Last = e.Next
+	}
+	if e.Last.At >= q.span.From() {
+		t.Series++
+		t.Samples = t.Samples.Hull(metric.Between(e.First.At, e.Last.At))
+	}
 	if e.Steps.First.Micros == 0 {
 		return
 	}
-	frame, _ := t.b.query.window.Frame()
-	from := max(t.b.query.span.From(), frame.First())
-	if reach := e.First.At - e.Steps.First.reach(); e.First.At > from && reach <= max(from, t.Samples.First()) {
-		t.addMargin(Margin{At: e.First.At, Reach: reach, Value: e.Steps.First.speed()})
+	f.keepHead(Head{At: e.First.At, Reach: e.First.At - e.Steps.First.reach(), Value: e.Steps.First.speed()})
+	if !e.Continues {
+		f.keepTail(e.tail())
 	}
-	silence := min(t.Samples.Last(), t.b.query.hold.Now, frame.Last()) - e.Last.At
-	if reach := e.Steps.Last.reach(); silence/lapseMax <= reach {
-		t.addMargin(Margin{At: e.Last.At, Reach: e.Last.At + reach, Value: e.Steps.Last.speed()})
+}
+
+// isNew reports whether the counter has just begun.
+func (f *rateFold) isNew(e *Edge) bool {
+	q := &f.timeline.b.query
+	switch {
+	case f.IsLed:
+		return q.hold.isNew(f.oldest.At)
+	case e.IsEmpty:
+		return e.Continues && q.hold.IsRecent(q.span.To()) && q.hold.isNew(e.Next.At)
+	}
+	return q.hold.isNew(e.First.At)
+}
+
+// addStepOut adds the step across the end of the range. A last window that has only an instant gets it as a tail.
+func (f *rateFold) addStepOut(e *Edge) {
+	f.addStep(e.Last, e.Next)
+	q := &f.timeline.b.query
+	to := q.span.To()
+	if !q.window.IsZero() && q.rangeEnd() == to && to == max(q.window.Start(to), q.span.From(), e.First.At) {
+		f.timeline.addTail(Tail{At: to, Reach: q.hold.Now, Value: stepBetween(e.Last, e.Next).speed()})
+	}
+}
+
+// tail returns the tail of a counter that has a step, and no sample after its edge.
+func (e *Edge) tail() Tail {
+	tail := Tail{At: e.Last.At, Reach: e.Last.At + e.Steps.Last.reach(), Value: e.Steps.Last.speed()}
+	if e.IsStale && e.Stale > tail.At {
+		tail.Reach = min(tail.Reach, e.Stale)
+	} else {
+		tail.Grace = e.Steps.grace()
+	}
+	return tail
+}
+
+// keepHead keeps a head for the gateway, unless it cannot count. Gateways of release a1cfe700, whose queries have no
+// neighbours, decide by other rules, and get all heads and tails.
+func (f *rateFold) keepHead(h Head) {
+	t, q := f.timeline, &f.timeline.b.query
+	if h.At > q.span.From() && (!q.HasNeighbours() || h.Reach <= t.Samples.First()) {
+		t.Heads = append(t.Heads, h)
+		t.b.fail(t.b.charge(marginBytes))
+	}
+}
+
+// keepTail is keepHead for a tail.
+func (f *rateFold) keepTail(tail Tail) {
+	t, q := f.timeline, &f.timeline.b.query
+	switch {
+	case !q.HasNeighbours():
+		tail.Grace = 0
+		t.addTail(tail)
+	case tail.At >= q.ActiveFrom() && tail.isAlive(q.hold.Now),
+		tail.At >= q.span.From() && tail.Reach >= t.Samples.Last():
+		t.addTail(tail)
 	}
 }

@@ -3,6 +3,7 @@ package aggregate
 import (
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -15,16 +16,17 @@ type Request struct {
 	Limit        int      // maximum number of groups in the result; 0: all
 	// Now is the time of the request. Neither a rate nor a series' last value reaches beyond it.
 	Now metric.Timestamp
-	// EndsNow lets a range with an open end reach Now, in filled windows unless that exceeds a limit, and for
-	// time-weighted aggregations. Otherwise it ends with the last sample.
+	// EndsNow lets a range with an open end reach Now, in filled windows unless that exceeds a limit. Held values
+	// end there, unless the range begins there. Otherwise it ends with the last sample.
 	EndsNow bool
 	// HoldLimit is Hold.Limit for time-weighted aggregations.
 	HoldLimit int64
 	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
 	// DetailLead.
 	WithoutLead bool
-	// WithoutRates computes Rate from Steps alone, for nodes up to release 34d7c841, which do not support DetailRates.
-	WithoutRates bool
+	// Unknown has the details that a node of an older release has rejected. Without DetailNeighbours, Rate extends
+	// series to both ends of the range instead. Without DetailRates as well, it is computed from Steps alone.
+	Unknown Detail
 }
 
 // IsTimeWeighted reports whether one of the aggregations is.
@@ -39,15 +41,14 @@ func (req *Request) needsSamples() bool {
 
 // samplesQuery returns the query for the partials of samples.
 func (req *Request) samplesQuery() Query {
-	detail := DetailOf(req.Aggregations)
+	detail := DetailOf(req.Aggregations) &^ req.Unknown
 	if req.WithoutLead {
 		detail &^= DetailLead
 	}
-	if req.WithoutRates {
-		detail &^= DetailRates
-	}
 	q := req.Query.withDetail(detail)
-	q.hold = Hold{Now: req.Now}
+	if q.HasTimeline() {
+		q.hold = Hold{Now: req.Now, Lookback: lookbackMin.Microseconds()}
+	}
 	return q
 }
 
@@ -55,7 +56,25 @@ func (req *Request) samplesQuery() Query {
 func (req *Request) holdsQuery() Query {
 	q := req.Query.withDetail(DetailHolds | DetailLead)
 	q.hold = Hold{Limit: req.HoldLimit, Now: req.Now, EndsWithSamples: req.endsWithSamples()}
+	q.span = calendar.Between(q.span.From(), req.heldUntil())
 	return q
+}
+
+// heldUntil returns the last instant of the range for time-weighted aggregations. One from a whole minute to a time
+// such as 23:59:59 or 23:59:59.999 is meant to include all of that second.
+func (req *Request) heldUntil() metric.Timestamp {
+	const second = metric.Timestamp(microsPerSecond)
+	const millisecond, minute = second / 1000, 60 * second
+	from, to, width := req.Query.span.From(), req.Query.span.To(), metric.Timestamp(req.Query.window.Width())
+	if to == metric.TimestampMax && req.EndsNow && from < req.Now {
+		return req.Now
+	}
+	for _, missing := range [...]metric.Timestamp{second, millisecond} {
+		if from%minute == 0 && width%minute == 0 && (to+missing)%minute == 0 {
+			return to + missing - 1
+		}
+	}
+	return to
 }
 
 func (req *Request) beginsWithSamples() bool { return req.Query.span.From() == metric.TimestampMin }
@@ -64,8 +83,8 @@ func (req *Request) endsWithSamples() bool {
 	return req.Query.span.To() == metric.TimestampMax && !req.EndsNow
 }
 
-// whole returns the request that ranks the groups of req by the whole range. It also finds where the range ends for
-// rates and time-weighted aggregations, which depends on all groups.
+// whole returns the request that ranks the groups of req by the whole range. It also finds the extent that rates
+// and time-weighted aggregations need, which depends on all groups.
 func (req *Request) whole() Request {
 	whole := *req
 	whole.Query, whole.Fill = req.Query.WithoutWindows(0), FillNone

@@ -111,14 +111,15 @@ func (r *ResultReader) nextWhole() bool {
 	return true
 }
 
-// IsCut reports whether a part of the window lies outside the range, or has yet to come. A range that ends less than a
-// second early, as at 23:59:59, does not cut a window of a minute or more.
+// IsCut reports whether a part of the window lies outside the range, or has yet to come or to arrive. A range that
+// ends less than a second early, as at 23:59:59, does not cut a window of a minute or more.
 func (r *ResultReader) IsCut() bool {
 	missing := r.End - r.covered.end
 	if r.End-r.Start >= metric.Timestamp(60*microsPerSecond) {
 		missing -= metric.Timestamp(microsPerSecond)
 	}
-	return r.Start < r.covered.start || missing > 0 || (r.Start <= r.now && r.now < r.End)
+	return r.Start < r.covered.start || missing > 0 || r.now < r.End ||
+		r.group.Timeline.isPartial(period{start: r.Start, end: r.End})
 }
 
 // Ends returns the first and the last sample of the window. It must have samples, and First or Last must be among the

@@ -17,7 +17,8 @@ type Cell struct {
 type Group struct {
 	Tags  []string // values of the query's GroupBy keys, in that order
 	Cells []Cell
-	// Timeline is set if the query HasTimeline. Only a query that HasHolds has groups without cells.
+	// Timeline is set if the query HasTimeline. Only a query that HasHolds or HasNeighbours has groups without
+	// cells.
 	Timeline *Timeline
 	// Holds is set only by Compute, which joins the groups of its queries: it is the Timeline of the one that HasHolds.
 	Holds *Timeline
@@ -30,6 +31,10 @@ type Table struct {
 	Groups      []Group
 	SamplesRead int64
 	Edges       []Edge // only with DetailEdges; in no particular order
+	// HasNewSeries says that a selected counter has just begun; see Hold.IsRecent. Only with DetailNeighbours.
+	HasNewSeries bool
+	// Warnings say what the gateway could not read from the archive. Tables of nodes have none.
+	Warnings []string
 }
 
 // Builder collects partials into a Table. It is not safe for concurrent use.
@@ -46,6 +51,7 @@ type Builder struct {
 
 	timeCells      int
 	newestTimeline *Timeline
+	hasNewSeries   bool
 
 	unlisted *groupBuilder // takes the samples of all groups that the query does not want, and is not in the table
 
@@ -75,7 +81,7 @@ type slabs struct {
 
 	timelines slab[Timeline]
 	timeCells slab[TimeCell]
-	margins   slab[Margin]
+	tails     slab[Tail]
 }
 
 // NewBuilder returns an empty builder for the table of q.
@@ -255,6 +261,7 @@ func (h GroupHandle) Add(at metric.Timestamp, value float64) error {
 // Merge adds a table of other samples. The builder owns the details of its partials afterwards.
 func (b *Builder) Merge(t Table) error {
 	b.known = b.known || t.SeriesKnown
+	b.hasNewSeries = b.hasNewSeries || t.HasNewSeries
 	b.read += t.SamplesRead
 	b.edges = append(b.edges, t.Edges...)
 	if len(b.order) == 0 {
@@ -344,7 +351,7 @@ func (b *Builder) Table() Table {
 	slices.SortFunc(b.order, func(a, b *groupBuilder) int { return strings.Compare(a.key, b.key) })
 	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0,
 		len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
-	t.Edges = b.edges
+	t.Edges, t.HasNewSeries = b.edges, b.hasNewSeries
 	for _, g := range b.order {
 		cells := g.table()
 		if len(cells) == 0 && g.timeline.isEmpty() {

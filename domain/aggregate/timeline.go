@@ -17,14 +17,17 @@ import (
 // the windows in between get a change of the Level. A reader carries the level from window to window.
 type Timeline struct {
 	Cells []TimeCell // in a Table, ascending by Start
-	// Margins are the segments that depend on where the range begins or ends, which only the merged table shows.
-	Margins []Margin
-	// Samples reaches from the first to the last sample. With DetailRates it includes leads, and omits delta series.
+	// Heads and Tails may count, depending on where the range begins and ends, which only the merged table shows.
+	Heads []Head
+	Tails []Tail
+	// Samples reaches from the first to the last sample. With DetailRates it includes the lead and the next sample of
+	// each series, and omits delta series.
 	Samples metric.Interval
 	Series  uint64      // with DetailRates: the number of series, without delta series
 	Held    Compensated // with DetailHolds: the part of the cells' time that lies after series' last samples
 
-	period  period                   // the time of the range, once the gateway has added the margins
+	period  period                   // of a closed rate: the part of the range by which it is divided
+	certain metric.Timestamp         // of a closed rate: windows that end later are partial
 	recent  int                      // index of the last cell looked up
 	byStart map[metric.Timestamp]int // index by start; nil while cells are ascending
 }
@@ -69,11 +72,17 @@ func (l *Level) add(o Level) {
 	l.Series += o.Series
 }
 
-// Margin is a segment from the first or last sample of a series towards an end of the range.
-type Margin struct {
-	At    metric.Timestamp // the end at the sample
-	Reach metric.Timestamp // how far the other end may lie; before At for the first sample
-	Value float64
+// Head is the first speed of a counter, which may be extended from its first sample, At, back to Reach.
+type Head struct {
+	At, Reach metric.Timestamp
+	Value     float64
+}
+
+// Tail is the last speed or value of a series, which may be extended from its last sample, At, up to Reach.
+type Tail struct {
+	At, Reach metric.Timestamp
+	Value     float64
+	Grace     metric.Timestamp // how much later than Reach it may be now, for a counter that is merely late
 }
 
 // segment is a quantity that is constant for a period. One that fails the query's condition only shows that its series
@@ -138,7 +147,7 @@ func (t *Timeline) sort() {
 
 // isEmpty reports whether t, which may be nil, has neither a segment nor a sample.
 func (t *Timeline) isEmpty() bool {
-	return t == nil || (len(t.Cells) == 0 && len(t.Margins) == 0 && t.Samples.IsEmpty())
+	return t == nil || (len(t.Cells) == 0 && len(t.Tails) == 0 && t.Samples.IsEmpty())
 }
 
 // bytes estimates the memory of t, which may be nil.
@@ -146,15 +155,15 @@ func (t *Timeline) bytes() int64 {
 	if t == nil {
 		return 0
 	}
-	return timelineBytes + int64(len(t.Cells))*timeCellBytes + int64(len(t.Margins))*marginBytes
+	return timelineBytes + int64(len(t.Cells))*timeCellBytes + int64(len(t.Heads)+len(t.Tails))*marginBytes
 }
 
 // HasTimeline reports whether each group of q's table has a Timeline.
 func (q Query) HasTimeline() bool { return q.detail&(DetailRates|DetailHolds) != 0 }
 
 // ReserveTimelines reserves the memory for timelines that were built elsewhere, with so many parts in all.
-func (q Query) ReserveTimelines(timelines, cells, margins int) error {
-	return q.reserve(int64(timelines)*timelineBytes + int64(cells)*timeCellBytes + int64(margins)*marginBytes)
+func (q Query) ReserveTimelines(timelines, cells, headsAndTails int) error {
+	return q.reserve(int64(timelines)*timelineBytes + int64(cells)*timeCellBytes + int64(headsAndTails)*marginBytes)
 }
 
 // RestoreTimeline completes a timeline of which an adapter has set the exported fields. It returns Corrupt unless the
@@ -174,10 +183,10 @@ func (q Query) RestoreTimeline(t *Timeline) error {
 		}
 		c.end = end
 	}
-	for _, m := range t.Margins {
-		if !q.span.Contains(m.At) {
-			return errParts
-		}
+	active := metric.Between(q.ActiveFrom(), q.span.To())
+	if slices.ContainsFunc(t.Heads, func(h Head) bool { return !q.span.Contains(h.At) }) ||
+		slices.ContainsFunc(t.Tails, func(tail Tail) bool { return !active.Contains(int64(tail.At)) }) {
+		return errParts
 	}
 	return nil
 }

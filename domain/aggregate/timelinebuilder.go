@@ -47,12 +47,12 @@ func (t timelineBuilder) addSegment(s segment) {
 	c.addPart(&s)
 }
 
-// addMargin keeps a margin for the gateway.
-func (t timelineBuilder) addMargin(m Margin) {
-	if t.Margins == nil {
-		t.Margins = t.b.slabs.margins.alloc(1)
+// addTail keeps a tail for the gateway.
+func (t timelineBuilder) addTail(tail Tail) {
+	if t.Tails == nil {
+		t.Tails = t.b.slabs.tails.alloc(1)
 	}
-	t.Margins = append(t.Margins, m)
+	t.Tails = append(t.Tails, tail)
 	t.b.fail(t.b.charge(marginBytes))
 }
 
@@ -79,7 +79,7 @@ func (t timelineBuilder) cell(at metric.Timestamp) *TimeCell {
 }
 
 // checkTimeCells returns an error if a timeline, or all of a table, have more cells than a result may have windows.
-// Timelines of rates need no check: they have at most three cells for each cell with samples.
+// Timelines of rates need no check: they have cells only next to those with samples, and at the ends of the range.
 func (q *Query) checkTimeCells(ofGroup, ofTable int) error {
 	switch {
 	case !q.HasHolds():
@@ -109,9 +109,10 @@ func (h GroupHandle) takeTimeline(o *Timeline) error {
 		c.Deltas.Add(from.Deltas)
 		c.Change.add(from.Change)
 	}
-	t.Margins = append(t.Margins, o.Margins...)
+	t.Heads = append(t.Heads, o.Heads...)
+	t.Tails = append(t.Tails, o.Tails...)
 	t.Samples = t.Samples.Hull(o.Samples)
 	t.Series += o.Series
 	t.Held.Add(o.Held)
-	return cmp.Or(b.err, b.charge(int64(len(o.Margins))*marginBytes))
+	return cmp.Or(b.err, b.charge(int64(len(o.Heads)+len(o.Tails))*marginBytes))
 }

@@ -44,7 +44,8 @@ type Window struct {
 	frame    *metric.Interval // see Framed
 }
 
-// Framed returns w with its buckets cut to an interval, and one bucket for all time on each side of it.
+// Framed returns w with its buckets cut to an interval, and one bucket for all time on each side of it. Gateways of
+// release a1cfe700 request rates in such windows.
 func (w Window) Framed(inside metric.Interval) Window {
 	w.frame = &inside
 	return w

@@ -62,6 +62,9 @@ func newCounterSignal(r *rand.Rand, app string, replica int, lines *[]string) *c
 			// Near a reset, an outage would hide it, or leave a series with one sample.
 			if hasOutages && (len(s.blind) == 0 || tick.After(s.blind[len(s.blind)-1].end)) {
 				outage := stretch{tick.Add(-s.interval), tick.Add(time.Duration(r.Int64N(int64(30 * time.Hour))))}
+				if outage.end.After(signalsEnd) {
+					outage.end = signalsEnd
+				}
 				tick = outage.end
 				outage.end = outage.end.Add(s.interval)
 				s.outages = append(s.outages, outage)
@@ -74,18 +77,13 @@ func newCounterSignal(r *rand.Rand, app string, replica int, lines *[]string) *c
 	return s
 }
 
-// uncertainty returns the growth from start to end that samples up to the end of the range cannot show.
-func (s *counterSignal) uncertainty(start, end, rangeEnd time.Time) float64 {
+// uncertainty returns the growth from start to end that samples cannot show.
+func (s *counterSignal) uncertainty(start, end time.Time) float64 {
 	seconds := 0.0
 	for _, b := range s.blind {
 		seconds += b.secondsIn(start, end)
 	}
-	for _, o := range s.outages {
-		if !rangeEnd.Before(o.start) && !rangeEnd.After(o.end) { // It has yet to end.
-			seconds += stretch{o.start, rangeEnd.Add(time.Second)}.secondsIn(start, end)
-		}
-	}
-	// The speed changes between samples, and a range without windows ends with the last one.
+	// The speed changes between samples.
 	drift := s.swing * 2 * math.Pi * 3 * s.interval.Seconds() / 86400
 	return s.speed * (seconds*(1+s.swing) + (drift+1e-4)*end.Sub(start).Seconds())
 }

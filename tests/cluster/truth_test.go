@@ -46,6 +46,7 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 			t.Parallel()
 			store := s3test.Start(t)
 			w := startTruth(t, workers, store)
+			w.compareLateSenders()
 			w.compare("memory")
 			w.seal()
 			w.compare("sealed files")
@@ -202,11 +203,12 @@ func (w *truth) read(q truthQuery) (cells []truthCell) {
 
 func (w *truth) compare(place string) {
 	w.t.Helper()
+	w.compareGaps(place)
 	rates, sharp, held := 0, 0, 0
 	for range truthQueries {
 		q := w.query("requests_total", "rate")
 		for _, c := range w.read(q) {
-			want, tolerance := w.speedIn(c, q)
+			want, tolerance := w.speedIn(c)
 			if got := *c.values["rate"]; math.Abs(got-want) > tolerance {
 				w.t.Fatalf("%s: %v: the rate of %q from %v is %v, want %v ± %v", place, q.params, c.app, c.start, got,
 					want, tolerance)
@@ -225,7 +227,7 @@ func (w *truth) compare(place string) {
 }
 
 // speedIn returns the mean speed of a cell's counters, and how far the samples leave it open.
-func (w *truth) speedIn(c truthCell, q truthQuery) (speed, tolerance float64) {
+func (w *truth) speedIn(c truthCell) (speed, tolerance float64) {
 	if c.end.Equal(c.start) { // the last instant of the range
 		c.end = c.end.Add(time.Second)
 	}
@@ -233,7 +235,7 @@ func (w *truth) speedIn(c truthCell, q truthQuery) (speed, tolerance float64) {
 	for _, s := range w.counters {
 		if c.has(s.app) {
 			speed += (s.total(c.end) - s.total(c.start)) / seconds
-			tolerance += s.uncertainty(c.start, c.end, q.to) / seconds
+			tolerance += s.uncertainty(c.start, c.end) / seconds
 		}
 	}
 	return speed, tolerance

@@ -3,9 +3,11 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,7 +25,7 @@ const (
 	meterYear   = "&from=2025&to=2025&timezone=Europe/Rome"
 )
 
-// meterQueries are the requests of BenchmarkMeters.
+// meterQueries are the requests of BenchmarkMeters. Those without a range are for meterYear.
 var meterQueries = []struct{ name, query string }{
 	{"daily sum with where", "metric=watts&agg=sum&where=value>100&window=1d&group_by=meter"},
 	{"daily integral", "metric=watts&agg=integral&window=1d&group_by=meter"},
@@ -34,6 +36,11 @@ var meterQueries = []struct{ name, query string }{
 	{"daily rate", "metric=joules&agg=rate&window=1d&group_by=meter"},
 	{"hourly rate of all", "metric=joules&agg=rate&window=1h"},
 	{"rate of all", "metric=joules&agg=rate"},
+	{"rate of a past day", "metric=joules&agg=rate&window=1h&from=2025-06-10&to=2025-06-10"},
+	{"sparse rate, last hour", "metric=calls&agg=rate&window=5m&from=-1h&to=now"},
+	{"sparse rate, last day", "metric=calls&agg=rate&window=1h&from=-1d&to=now"},
+	{"sparse rate, past hour", "metric=calls&agg=rate&window=5m&from=-241h&to=-240h"},
+	{"sparse rate, past day", "metric=calls&agg=rate&window=1h&from=-11d&to=-10d"},
 }
 
 // BenchmarkMeters aggregates a year of meters on a node with the memory limits of a machine of 2 GiB. It prints the
@@ -44,11 +51,14 @@ func BenchmarkMeters(b *testing.B) {
 		nodes = append(nodes, startMeters(b, *metersBefore))
 	}
 	for _, q := range meterQueries {
+		if !strings.Contains(q.query, "from=") {
+			q.query += meterYear
+		}
 		times := make([][]time.Duration, len(nodes))
 		for range meterRounds {
 			for i, p := range nodes {
 				cpu, c := node.CPUOf(p.PID()), p.NewClient(1)
-				r, err := c.Do(b.Context(), http.MethodGet, "/aggregate?"+q.query+meterYear, "")
+				r, err := c.Do(b.Context(), http.MethodGet, "/aggregate?"+q.query, "")
 				c.Close()
 				if err == nil && r.Status == http.StatusOK {
 					times[i] = append(times[i], node.CPUOf(p.PID())-cpu)
@@ -57,7 +67,7 @@ func BenchmarkMeters(b *testing.B) {
 				}
 			}
 		}
-		line := fmt.Sprintf("%-26s %6.0f CPU ms", q.name, medianMillis(times[0]))
+		line := fmt.Sprintf("%-26s %6.1f CPU ms", q.name, medianMillis(times[0]))
 		if len(nodes) > 1 && len(times[1]) > 0 {
 			line += fmt.Sprintf(", %.2f times the other version's", medianMillis(times[0])/medianMillis(times[1]))
 		}
@@ -75,7 +85,7 @@ func medianMillis(times []time.Duration) float64 {
 	return times[len(times)/2].Seconds() * 1000
 }
 
-// startMeters starts a node, and stores the power and the energy of each meter.
+// startMeters starts a node, and stores the power and the energy of each meter, and sparseCounters.
 func startMeters(b *testing.B, binary string) *node.Process {
 	b.Helper()
 	p, err := node.Start(b.Context(), binary, b.TempDir(), "DUCKDB_MEMORY_LIMIT=512MiB",
@@ -108,6 +118,21 @@ func startMeters(b *testing.B, binary string) *node.Process {
 			lines = lines[:0]
 		}
 	}
+	for some := range slices.Chunk(sparseCounters(), batchLines) {
+		post("/write?precision=s", strings.Join(some, "\n"))
+	}
 	post("/cluster/flush", "")
 	return p
 }
+
+// sparseCounters returns the last 30 days of 1,500 counters that are written on events, on average every 1 to 24 hours.
+var sparseCounters = sync.OnceValue(func() (lines []string) {
+	random, now := rand.New(rand.NewPCG(1, 1)), time.Now().Unix()
+	for customer := range 1500 {
+		for at, calls := now-30*86400, 0; at < now; calls++ {
+			lines = append(lines, fmt.Sprintf("calls,customer=c%d value=%d %d", customer, calls, at))
+			at += 1 + int64(random.ExpFloat64()*3600*float64(1+customer%24))
+		}
+	}
+	return lines
+})

@@ -100,7 +100,7 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	if err := t.Text(s.stdout); err != nil {
 		return err
 	}
-	s.warn(total.warnings(query))
+	s.warn(total.warnings())
 	return nil
 }
 

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -25,9 +24,8 @@ const watchIntervalFloor = 100 * time.Millisecond
 type (
 	aggregateResponse struct {
 		groupResponse
-		Groups    []groupResponse `json:"groups"`
-		HeldShare float64         `json:"held_share"`
-		Warnings  []string        `json:"warnings"`
+		Groups   []groupResponse `json:"groups"`
+		Warnings []string        `json:"warnings"`
 	}
 	groupResponse struct {
 		Tags         map[string]string   `json:"tags"`
@@ -50,18 +48,12 @@ func (a aggregateResponse) all() []groupResponse {
 	return a.Groups
 }
 
-// heldShareMax is the share of time after the last samples of series above which a result gets a warning.
-const heldShareMax = 0.1
-
-// warnings returns those of the server, and one if the result rests on series that may have ended, unless the query
-// limits their time itself.
-func (a aggregateResponse) warnings(query url.Values) []string {
-	if a.HeldShare <= heldShareMax || (query.Has("hold") && query.Get("hold") != "forever") {
-		return a.Warnings
+// warnings returns those of the server, which name parameters, with the flag instead.
+func (a aggregateResponse) warnings() (all []string) {
+	for _, warning := range a.Warnings {
+		all = append(all, strings.ReplaceAll(warning, "hold=", "--hold "))
 	}
-	return append(slices.Clip(a.Warnings), fmt.Sprintf("%.0f%% of the time lies after the last sample of a series, "+
-		"and counts with that value; to stop counting dead devices, set --hold to a little more than the interval of "+
-		"their samples", 100*a.HeldShare))
+	return all
 }
 
 // addRangeFlags adds --from and --to.
@@ -235,7 +227,7 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
 	s.explain(ctx, query, response)
-	s.warn(response.warnings(query))
+	s.warn(response.warnings())
 	return nil
 }
 

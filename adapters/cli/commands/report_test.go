@@ -54,16 +54,12 @@ func TestCutWindowsAndWarnings(t *testing.T) {
 		if code != 0 || !strings.HasSuffix(out, want) || f.requests[0] != request {
 			t.Errorf("%s: exit code %d after %s\n%s%s, want\n%s", form, code, f.requests, out, errs, want)
 		}
-		if !strings.HasPrefix(errs, "too\ufffdmany\n42% of the time") || !strings.Contains(errs, "--hold") {
+		if errs != "too\ufffdmany\n" {
 			t.Errorf("%s: the warnings are %q", form, errs)
 		}
 	}
-	f.results["GET /aggregate"] = `{"held_share":0.01,"aggregations":{"integral":7}}`
-	if _, _, errs := f.run("query", "watts", "--agg", "integral"); errs != "" {
-		t.Errorf("a small share has the warning %q", errs)
-	}
-	f.results["GET /aggregate"] = `{"held_share":0.42,"aggregations":{"integral":7}}`
-	if _, _, errs := f.run("query", "watts", "--agg", "integral", "--hold", "2h"); errs != "" {
-		t.Errorf("a query with a limit has the warning %q", errs)
+	f.results["GET /aggregate"] = `{"warnings":["set hold=forever"],"aggregations":{"integral":7}}`
+	if _, _, errs := f.run("query", "watts", "--agg", "integral"); errs != "set --hold forever\n" {
+		t.Errorf("the warning is %q, want it with the flag", errs)
 	}
 }

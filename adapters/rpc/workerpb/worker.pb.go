@@ -665,7 +665,7 @@ type Query struct {
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
 	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // if the query has timelines
 	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                            // for each of the only groups, one value for each group_by tag; older nodes ignore it
-	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of calendar.Window.Frame, if there is one; only with aggregate.DetailRates
+	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of calendar.Window.Frame, which only release a1cfe700 sends
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -811,6 +811,7 @@ type Hold struct {
 	Limit           int64                  `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	Now             int64                  `protobuf:"zigzag64,2,opt,name=now,proto3" json:"now,omitempty"`
 	EndsWithSamples bool                   `protobuf:"varint,3,opt,name=ends_with_samples,json=endsWithSamples,proto3" json:"ends_with_samples,omitempty"`
+	Lookback        int64                  `protobuf:"varint,4,opt,name=lookback,proto3" json:"lookback,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -864,6 +865,13 @@ func (x *Hold) GetEndsWithSamples() bool {
 		return x.EndsWithSamples
 	}
 	return false
+}
+
+func (x *Hold) GetLookback() int64 {
+	if x != nil {
+		return x.Lookback
+	}
+	return 0
 }
 
 // Calendar describes windows in a time zone, by a fixed span or by months.
@@ -1157,6 +1165,7 @@ type Table struct {
 	SamplesRead   uint64                 `protobuf:"varint,12,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"` // raw samples, excluding those read through rollups
 	Edges         []*Edge                `protobuf:"bytes,13,rep,name=edges,proto3" json:"edges,omitempty"`                                 // since format level 4
 	Timelines     *Timelines             `protobuf:"bytes,14,opt,name=timelines,proto3" json:"timelines,omitempty"`                         // only if the query has them
+	HasNewSeries  bool                   `protobuf:"varint,15,opt,name=has_new_series,json=hasNewSeries,proto3" json:"has_new_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1289,19 +1298,27 @@ func (x *Table) GetTimelines() *Timelines {
 	return nil
 }
 
+func (x *Table) GetHasNewSeries() bool {
+	if x != nil {
+		return x.HasNewSeries
+	}
+	return false
+}
+
 // Timelines holds an aggregate.Timeline for each group, as columns.
 type Timelines struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cells         []uint32               `protobuf:"varint,1,rep,packed,name=cells,proto3" json:"cells,omitempty"`       // per group: the number of cells
-	Margins       []uint32               `protobuf:"varint,2,rep,packed,name=margins,proto3" json:"margins,omitempty"`   // per group: the number of margins
+	Margins       []uint32               `protobuf:"varint,2,rep,packed,name=margins,proto3" json:"margins,omitempty"`   // per group: the number of margins, which are its heads and tails
 	Samples       []int64                `protobuf:"zigzag64,3,rep,packed,name=samples,proto3" json:"samples,omitempty"` // per group: the times of the first and the last
 	Series        []uint64               `protobuf:"varint,4,rep,packed,name=series,proto3" json:"series,omitempty"`
 	Held          []float64              `protobuf:"fixed64,5,rep,packed,name=held,proto3" json:"held,omitempty"`                                   // per group: a sum with its compensation
 	Starts        []int64                `protobuf:"zigzag64,6,rep,packed,name=starts,proto3" json:"starts,omitempty"`                              // per cell
 	Sums          []float64              `protobuf:"fixed64,7,rep,packed,name=sums,proto3" json:"sums,omitempty"`                                   // per cell: area, time, deltas and the change of the value, each with its compensation
 	Counts        []int64                `protobuf:"zigzag64,8,rep,packed,name=counts,proto3" json:"counts,omitempty"`                              // per cell: the changes of passing and of all series
-	MarginTimes   []int64                `protobuf:"zigzag64,9,rep,packed,name=margin_times,json=marginTimes,proto3" json:"margin_times,omitempty"` // per margin: its time, and the distance to its reach
+	MarginTimes   []int64                `protobuf:"zigzag64,9,rep,packed,name=margin_times,json=marginTimes,proto3" json:"margin_times,omitempty"` // per margin: its time, and the distance to its reach, which is negative for a head
 	MarginValues  []float64              `protobuf:"fixed64,10,rep,packed,name=margin_values,json=marginValues,proto3" json:"margin_values,omitempty"`
+	MarginGraces  []int64                `protobuf:"varint,11,rep,packed,name=margin_graces,json=marginGraces,proto3" json:"margin_graces,omitempty"` // per margin; only with aggregate.DetailNeighbours
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1406,23 +1423,38 @@ func (x *Timelines) GetMarginValues() []float64 {
 	return nil
 }
 
+func (x *Timelines) GetMarginGraces() []int64 {
+	if x != nil {
+		return x.MarginGraces
+	}
+	return nil
+}
+
 // Edge is aggregate.Edge.
 type Edge struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	SeriesKey       string                 `protobuf:"bytes,1,opt,name=series_key,json=seriesKey,proto3" json:"series_key,omitempty"`
-	FirstTime       int64                  `protobuf:"zigzag64,2,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
-	FirstValue      float64                `protobuf:"fixed64,3,opt,name=first_value,json=firstValue,proto3" json:"first_value,omitempty"`
-	LastTime        int64                  `protobuf:"zigzag64,4,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	LastValue       float64                `protobuf:"fixed64,5,opt,name=last_value,json=lastValue,proto3" json:"last_value,omitempty"`
-	Increase        float64                `protobuf:"fixed64,6,opt,name=increase,proto3" json:"increase,omitempty"`
-	Compensation    float64                `protobuf:"fixed64,7,opt,name=compensation,proto3" json:"compensation,omitempty"`
-	FirstStepMicros int64                  `protobuf:"varint,8,opt,name=first_step_micros,json=firstStepMicros,proto3" json:"first_step_micros,omitempty"`
-	FirstStepGrowth float64                `protobuf:"fixed64,9,opt,name=first_step_growth,json=firstStepGrowth,proto3" json:"first_step_growth,omitempty"`
-	LastStepMicros  int64                  `protobuf:"varint,10,opt,name=last_step_micros,json=lastStepMicros,proto3" json:"last_step_micros,omitempty"`
-	LastStepGrowth  float64                `protobuf:"fixed64,11,opt,name=last_step_growth,json=lastStepGrowth,proto3" json:"last_step_growth,omitempty"`
-	Holding         *Holding               `protobuf:"bytes,12,opt,name=holding,proto3" json:"holding,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	SeriesKey            string                 `protobuf:"bytes,1,opt,name=series_key,json=seriesKey,proto3" json:"series_key,omitempty"`
+	FirstTime            int64                  `protobuf:"zigzag64,2,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
+	FirstValue           float64                `protobuf:"fixed64,3,opt,name=first_value,json=firstValue,proto3" json:"first_value,omitempty"`
+	LastTime             int64                  `protobuf:"zigzag64,4,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	LastValue            float64                `protobuf:"fixed64,5,opt,name=last_value,json=lastValue,proto3" json:"last_value,omitempty"`
+	Increase             float64                `protobuf:"fixed64,6,opt,name=increase,proto3" json:"increase,omitempty"`
+	Compensation         float64                `protobuf:"fixed64,7,opt,name=compensation,proto3" json:"compensation,omitempty"`
+	FirstStepMicros      int64                  `protobuf:"varint,8,opt,name=first_step_micros,json=firstStepMicros,proto3" json:"first_step_micros,omitempty"`
+	FirstStepGrowth      float64                `protobuf:"fixed64,9,opt,name=first_step_growth,json=firstStepGrowth,proto3" json:"first_step_growth,omitempty"`
+	LastStepMicros       int64                  `protobuf:"varint,10,opt,name=last_step_micros,json=lastStepMicros,proto3" json:"last_step_micros,omitempty"`
+	LastStepGrowth       float64                `protobuf:"fixed64,11,opt,name=last_step_growth,json=lastStepGrowth,proto3" json:"last_step_growth,omitempty"`
+	Holding              *Holding               `protobuf:"bytes,12,opt,name=holding,proto3" json:"holding,omitempty"`
+	ThirdLastStepMicros  int64                  `protobuf:"varint,13,opt,name=third_last_step_micros,json=thirdLastStepMicros,proto3" json:"third_last_step_micros,omitempty"`
+	SecondLastStepMicros int64                  `protobuf:"varint,14,opt,name=second_last_step_micros,json=secondLastStepMicros,proto3" json:"second_last_step_micros,omitempty"`
+	IsEmpty              bool                   `protobuf:"varint,15,opt,name=is_empty,json=isEmpty,proto3" json:"is_empty,omitempty"`
+	Continues            bool                   `protobuf:"varint,16,opt,name=continues,proto3" json:"continues,omitempty"`
+	NextTime             int64                  `protobuf:"zigzag64,17,opt,name=next_time,json=nextTime,proto3" json:"next_time,omitempty"`
+	NextValue            float64                `protobuf:"fixed64,18,opt,name=next_value,json=nextValue,proto3" json:"next_value,omitempty"`
+	IsStale              bool                   `protobuf:"varint,19,opt,name=is_stale,json=isStale,proto3" json:"is_stale,omitempty"`
+	StaleTime            int64                  `protobuf:"zigzag64,20,opt,name=stale_time,json=staleTime,proto3" json:"stale_time,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Edge) Reset() {
@@ -1537,6 +1569,62 @@ func (x *Edge) GetHolding() *Holding {
 		return x.Holding
 	}
 	return nil
+}
+
+func (x *Edge) GetThirdLastStepMicros() int64 {
+	if x != nil {
+		return x.ThirdLastStepMicros
+	}
+	return 0
+}
+
+func (x *Edge) GetSecondLastStepMicros() int64 {
+	if x != nil {
+		return x.SecondLastStepMicros
+	}
+	return 0
+}
+
+func (x *Edge) GetIsEmpty() bool {
+	if x != nil {
+		return x.IsEmpty
+	}
+	return false
+}
+
+func (x *Edge) GetContinues() bool {
+	if x != nil {
+		return x.Continues
+	}
+	return false
+}
+
+func (x *Edge) GetNextTime() int64 {
+	if x != nil {
+		return x.NextTime
+	}
+	return 0
+}
+
+func (x *Edge) GetNextValue() float64 {
+	if x != nil {
+		return x.NextValue
+	}
+	return 0
+}
+
+func (x *Edge) GetIsStale() bool {
+	if x != nil {
+		return x.IsStale
+	}
+	return false
+}
+
+func (x *Edge) GetStaleTime() int64 {
+	if x != nil {
+		return x.StaleTime
+	}
+	return 0
 }
 
 // Holding is aggregate.Holding.
@@ -6784,11 +6872,12 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
 	"\x06groups\x18\x0e \x03(\tR\x06groups\x12\x14\n" +
-	"\x05frame\x18\x0f \x03(\x12R\x05frame\"Z\n" +
+	"\x05frame\x18\x0f \x03(\x12R\x05frame\"v\n" +
 	"\x04Hold\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x12R\x03now\x12*\n" +
-	"\x11ends_with_samples\x18\x03 \x01(\bR\x0fendsWithSamples\"h\n" +
+	"\x11ends_with_samples\x18\x03 \x01(\bR\x0fendsWithSamples\x12\x1a\n" +
+	"\blookback\x18\x04 \x01(\x03R\blookback\"h\n" +
 	"\bCalendar\x12\x12\n" +
 	"\x04span\x18\x01 \x01(\x03R\x04span\x12\x16\n" +
 	"\x06months\x18\x02 \x01(\x03R\x06months\x12\x16\n" +
@@ -6808,7 +6897,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x122\n" +
 	"\x05query\x18\x02 \x01(\v2\x1c.raftmetrics.worker.v1.QueryR\x05query\"F\n" +
 	"\x10PartialsResponse\x122\n" +
-	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\xe4\x03\n" +
+	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\x8a\x04\n" +
 	"\x05Table\x12!\n" +
 	"\fseries_known\x18\x01 \x01(\bR\vseriesKnown\x12$\n" +
 	"\x0etags_per_group\x18\x02 \x01(\rR\ftagsPerGroup\x12\x12\n" +
@@ -6824,7 +6913,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\adetails\x18\v \x01(\v2\x1e.raftmetrics.worker.v1.DetailsR\adetails\x12!\n" +
 	"\fsamples_read\x18\f \x01(\x04R\vsamplesRead\x121\n" +
 	"\x05edges\x18\r \x03(\v2\x1b.raftmetrics.worker.v1.EdgeR\x05edges\x12>\n" +
-	"\ttimelines\x18\x0e \x01(\v2 .raftmetrics.worker.v1.TimelinesR\ttimelines\"\x8d\x02\n" +
+	"\ttimelines\x18\x0e \x01(\v2 .raftmetrics.worker.v1.TimelinesR\ttimelines\x12$\n" +
+	"\x0ehas_new_series\x18\x0f \x01(\bR\fhasNewSeries\"\xb2\x02\n" +
 	"\tTimelines\x12\x14\n" +
 	"\x05cells\x18\x01 \x03(\rR\x05cells\x12\x18\n" +
 	"\amargins\x18\x02 \x03(\rR\amargins\x12\x18\n" +
@@ -6836,7 +6926,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x06counts\x18\b \x03(\x12R\x06counts\x12!\n" +
 	"\fmargin_times\x18\t \x03(\x12R\vmarginTimes\x12#\n" +
 	"\rmargin_values\x18\n" +
-	" \x03(\x01R\fmarginValues\"\xc7\x03\n" +
+	" \x03(\x01R\fmarginValues\x12#\n" +
+	"\rmargin_graces\x18\v \x03(\x03R\fmarginGraces\"\xe2\x05\n" +
 	"\x04Edge\x12\x1d\n" +
 	"\n" +
 	"series_key\x18\x01 \x01(\tR\tseriesKey\x12\x1d\n" +
@@ -6854,7 +6945,17 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x10last_step_micros\x18\n" +
 	" \x01(\x03R\x0elastStepMicros\x12(\n" +
 	"\x10last_step_growth\x18\v \x01(\x01R\x0elastStepGrowth\x128\n" +
-	"\aholding\x18\f \x01(\v2\x1e.raftmetrics.worker.v1.HoldingR\aholding\"\xac\x01\n" +
+	"\aholding\x18\f \x01(\v2\x1e.raftmetrics.worker.v1.HoldingR\aholding\x123\n" +
+	"\x16third_last_step_micros\x18\r \x01(\x03R\x13thirdLastStepMicros\x125\n" +
+	"\x17second_last_step_micros\x18\x0e \x01(\x03R\x14secondLastStepMicros\x12\x19\n" +
+	"\bis_empty\x18\x0f \x01(\bR\aisEmpty\x12\x1c\n" +
+	"\tcontinues\x18\x10 \x01(\bR\tcontinues\x12\x1b\n" +
+	"\tnext_time\x18\x11 \x01(\x12R\bnextTime\x12\x1d\n" +
+	"\n" +
+	"next_value\x18\x12 \x01(\x01R\tnextValue\x12\x19\n" +
+	"\bis_stale\x18\x13 \x01(\bR\aisStale\x12\x1d\n" +
+	"\n" +
+	"stale_time\x18\x14 \x01(\x12R\tstaleTime\"\xac\x01\n" +
 	"\aHolding\x12\x14\n" +
 	"\x05begin\x18\x01 \x01(\x12R\x05begin\x12\x1b\n" +
 	"\thas_value\x18\x02 \x01(\bR\bhasValue\x12\x1b\n" +

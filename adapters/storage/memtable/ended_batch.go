@@ -41,9 +41,10 @@ func (t *Table) batchesLocked(v *View, needs Needs) *batches {
 // lifetimes returns the times that a series must reach, from its first to its last sample, to count for the query.
 func (v *View) lifetimes() metric.Interval {
 	times := metric.Interval{From: v.from, To: v.to}
-	if q := v.query; q.HasHolds() && !q.OnlyNewest() {
+	if q := v.query; q.HasTimeline() && !q.OnlyNewest() {
 		times.From = min(times.From, int64(q.ActiveFrom()))
-		if q.NeedsEdges() { // A series that begins later here may have a value in the archive.
+		// A series that begins later here may have an earlier sample in the archive.
+		if _, needsLater := q.Later(); needsLater && q.NeedsEdges() {
 			times.To = int64(metric.TimestampMax)
 		}
 	}

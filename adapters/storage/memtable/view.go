@@ -26,8 +26,9 @@ type View struct {
 	selection
 	parts []part
 	// See Table.FindLeads.
-	leads     map[catalog.SeriesID]Point
-	continued map[catalog.SeriesID]bool
+	leads      map[catalog.SeriesID]Point
+	continued  map[catalog.SeriesID]bool
+	neighbours neighbours
 
 	newest  []newestSample // see Needs.Newest
 	batches *batches       // nil if no evicted series may be selected
@@ -277,6 +278,9 @@ func (v *View) Fold(b *aggregate.Builder, id catalog.SeriesID, parts *catalog.Pa
 	fold, err := v.fold(b, id, parts)
 	if lead, ok := v.leads[id]; ok && err == nil {
 		fold.Lead(metric.Timestamp(lead.At), lead.Value)
+	}
+	if n := v.neighbours.of(id); n != nil && err == nil {
+		fold.Surround(n)
 	}
 	if v.continued[id] && err == nil {
 		fold.Continue()

@@ -99,6 +99,9 @@ func (a *attempt) foldAcross(ctx context.Context, q aggregate.Query) (aggregate.
 // foldSeries folds a whole series, which may have samples outside the range.
 func foldSeries(b *aggregate.Builder, s rawdata.Series) error {
 	q := b.Query()
+	if q.HasNeighbours() {
+		return foldCounter(b, s)
+	}
 	before, rest := s.Run().Cut(q.Range().From())
 	inside, after := rest.Cut(q.Range().To() + 1)
 	lead := len(before.Values) - 1
@@ -120,5 +123,22 @@ func foldSeries(b *aggregate.Builder, s rawdata.Series) error {
 	if continues {
 		fold.Continue()
 	}
+	return fold.AddAll(inside.Times, inside.Values)
+}
+
+// foldCounter is foldSeries for a query that HasNeighbours.
+func foldCounter(b *aggregate.Builder, s rawdata.Series) error {
+	q, all := b.Query(), s.Run()
+	_, active := all.Cut(q.ActiveFrom())
+	if len(active.Times) == 0 {
+		return nil
+	}
+	fold, err := b.Fold(s.Series)
+	if err != nil {
+		return err
+	}
+	fold.Surround(aggregate.NeighboursIn(&q, all.Times, all.Values))
+	_, rest := active.Cut(q.Range().From())
+	inside, _ := rest.Cut(q.Range().To() + 1)
 	return fold.AddAll(inside.Times, inside.Values)
 }

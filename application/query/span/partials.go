@@ -49,8 +49,11 @@ func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregat
 	if err := a.findHeld(ctx, q, joiner); err != nil {
 		return aggregate.Table{}, err
 	}
-	if err := a.findLeads(ctx, joiner); err != nil {
+	if err := a.findLeads(ctx, joiner.LeadQuery, joiner.AddLeads); err != nil {
 		return aggregate.Table{}, err
+	}
+	if q.HasNeighbours() {
+		return a.completeRates(ctx, q, joiner)
 	}
 	return joiner.Table()
 }
@@ -73,7 +76,7 @@ func (a *attempt) localPartials(ctx context.Context, q aggregate.Query) (aggrega
 	if !some {
 		return aggregate.Table{}, nil
 	}
-	if q.ActiveFrom() < a.boundary.Dropped {
+	if q.Range().From() < a.boundary.Dropped || (q.HasHolds() && q.ActiveFrom() < a.boundary.Dropped) {
 		q = q.WithoutLead()
 	}
 	return readShards(ctx, a, reads.Partials{Query: q.Within(local).WithEdges()})
@@ -82,19 +85,27 @@ func (a *attempt) localPartials(ctx context.Context, q aggregate.Query) (aggrega
 // findHeld finds the series whose values may hold in the range of q because of samples outside it, where the shards
 // alone could not tell.
 func (a *attempt) findHeld(ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner) error {
+	if !q.HasHolds() {
+		return nil
+	}
 	if active, some := joiner.ActiveQuery(); some && q.ActiveFrom() < a.boundary.Dropped {
-		if err := a.eachNewest(ctx, active, joiner.AddActive); err != nil {
+		if err := a.eachTable(ctx, active, joiner.AddActive); err != nil {
 			return err
 		}
 	}
+	return a.findLater(ctx, q, joiner)
+}
+
+// findLater finds the series that continue after a range that ends in the archive.
+func (a *attempt) findLater(ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner) error {
 	if later, some := joiner.LaterQuery(); some && q.Range().To() < a.boundary.Dropped {
-		return a.eachNewest(ctx, later, joiner.AddLater)
+		return a.eachTable(ctx, later, joiner.AddLater)
 	}
 	return nil
 }
 
-// eachNewest passes the tables of a query for newest samples to take: that of the shards, and those of the archive.
-func (a *attempt) eachNewest(ctx context.Context, q aggregate.Query, take func(aggregate.Table) error) error {
+// eachTable passes the tables of a query for edges to take: that of the shards, and those of the archive.
+func (a *attempt) eachTable(ctx context.Context, q aggregate.Query, take func(aggregate.Table) error) error {
 	memory := outbound.NewMemoryScope(q.MemoryBudget())
 	local, err := a.localPartials(ctx, q.WithMemoryBudget(memory))
 	memory.Release() // take charges what it keeps
@@ -119,9 +130,11 @@ func selectionOf(q aggregate.Query) selection {
 // nearDays is how many archived days are searched for leads before all others are.
 const nearDays = 2
 
-// findLeads searches the archive for the leads that the joiner lacks.
-func (a *attempt) findLeads(ctx context.Context, joiner *aggregate.Joiner) error {
-	q, needed := joiner.LeadQuery()
+// findLeads searches the archive for the leads of a query, which it gets again after taking some.
+func (a *attempt) findLeads(
+	ctx context.Context, query func() (aggregate.Query, bool), take func(aggregate.Table) error,
+) error {
+	q, needed := query()
 	if !needed {
 		return nil
 	}
@@ -132,10 +145,10 @@ func (a *attempt) findLeads(ctx context.Context, joiner *aggregate.Joiner) error
 	near := max(0, len(view.Versions)-nearDays)
 	for _, versions := range [][]archive.Version{view.Versions[near:], view.Versions[:near]} {
 		view.Versions = versions
-		if err := scan(ctx, a, a.divide(view, orderOf(q)), reads.Partials{Query: q}, joiner.AddLeads); err != nil {
+		if err := scan(ctx, a, a.divide(view, orderOf(q)), reads.Partials{Query: q}, take); err != nil {
 			return err
 		}
-		if q, needed = joiner.LeadQuery(); !needed {
+		if q, needed = query(); !needed {
 			break
 		}
 	}

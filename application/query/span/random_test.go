@@ -39,12 +39,16 @@ func TestQueriesDoNotNotice(t *testing.T) {
 			w.known = known
 			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport,
 				anyPushdown, anyPushdown).Draw(r, "query")
-			if diff := cmp.Diff(ask(t.Context(), whole), ask(t.Context(), divided)); diff != "" {
+			got := ask(t.Context(), divided)
+			if diff := cmp.Diff(ask(t.Context(), whole), got); diff != "" && !slices.Contains(got, incomplete) {
 				r.Fatalf("-undivided +divided:\n%s", diff)
 			}
 		}
 	})
 }
+
+// incomplete stands for a rate that says that it omits archived series.
+const incomplete = "incomplete"
 
 // days is the number of days with samples, from firstDay on.
 const days = 20
@@ -100,6 +104,9 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 		"integral,duration,time_avg", "duration", "time_avg,increase",
 	}).Draw(r, "aggregations")))}
 	request.Now = anyTime.Draw(r, "now")
+	if slices.Contains(request.Aggregations, aggregate.Rate) { // The minutes before now are never archived.
+		request.Now += metric.Timestamp((7 * time.Minute).Microseconds())
+	}
 	request.EndsNow = rapid.Bool().Draw(r, "ends now")
 	limits := []int64{0, 0, time.Hour.Microseconds(), (72 * time.Hour).Microseconds(), aggregate.HoldForever}
 	request.HoldLimit = rapid.SampledFrom(limits).Draw(r, "hold")
@@ -125,6 +132,9 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 			return []string{err.Error()}
 		}
 		defer result.Release()
+		if strings.Contains(fmt.Sprint(result.Warnings), "newest sample is both archived") {
+			return []string{incomplete}
+		}
 		if result.HeldShare != nil {
 			lines = append(lines, fmt.Sprintf("held %.11g", *result.HeldShare))
 		}

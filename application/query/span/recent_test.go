@@ -71,6 +71,42 @@ func TestFillingFromShardsSparesTheArchive(t *testing.T) {
 	}
 }
 
+// TestRateAcrossGapFromArchive has a meter that keeps counting while it is offline, from an archived day until after
+// the range.
+func TestRateAcrossGapFromArchive(t *testing.T) {
+	t.Parallel()
+	var samples []sample
+	for day := range archive.Day(days) {
+		samples = append(samples, sample{`m{h="steady"}`, since(day).From(), float64(day) * 86400})
+		if day < 5 || day > 16 {
+			samples = append(samples, sample{`m{h="offline"}`, since(day).From(), float64(day) * 86400})
+		}
+	}
+	w := newWorld(t.Context(), samples, 10, 2)
+	w.drop(t.Context(), 10)
+	f := func(day archive.Day, want float64, warnings int) {
+		t.Helper()
+		q := must(aggregate.NewQuery(aggregate.QuerySpec{
+			Metric: name, Range: calendar.Between(since(day).From(), since(day+1).From()-1),
+		}))
+		request := aggregate.Request{
+			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Rate}, Now: since(days).From(),
+		}
+		result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: request}))
+		defer result.Release()
+		r := result.Read()
+		if !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != want || len(result.Warnings) != warnings {
+			t.Errorf("day %d: %v with the warnings %q, want %v with %d", day, r.Values, result.Warnings, want, warnings)
+		}
+	}
+	for day := range archive.Day(days) {
+		f(day, 2, 0)
+	}
+	w.noLeader = errReached
+	f(12, 1, 1)
+	f(18, 2, 0)
+}
+
 type unlimited struct{}
 
 func (unlimited) Take(int64) error { return nil }

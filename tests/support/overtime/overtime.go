@@ -5,7 +5,6 @@ package overtime
 import (
 	"math"
 	"math/big"
-	"slices"
 	"time"
 )
 
@@ -66,201 +65,12 @@ func (s *sum) over(micros int64) float64 {
 	return quotient
 }
 
-// counters returns those of the series that have samples in the range, with these and the one before them.
-func (q Query) counters(all []Series) (cut []Series) {
-	for _, s := range all {
-		s = slices.DeleteFunc(slices.Clone(s), func(p Point) bool {
-			return p.At > q.To || !isFinite(p.Value) || !q.Passes(p.Value)
-		})
-		if first := slices.IndexFunc(s, func(p Point) bool { return p.At >= q.From }); first >= 0 {
-			cut = append(cut, s[max(0, first-1):])
-		}
-	}
-	return cut
-}
-
-func extentOf(all []Series) (first, last int64) {
-	first, last = math.MaxInt64, math.MinInt64
-	for _, s := range all {
-		first, last = min(first, s[0].At), max(last, s[len(s)-1].At)
-	}
-	return first, last
-}
-
-// Rate is the growth per second of a group in a window.
-type Rate struct {
-	Value     float64
-	Magnitude float64 // of the numbers that went into it, by which to measure an error
-	Known     bool    // the window has a sample, lies between two, or follows one of a series that is still reporting
-}
-
-// Rate returns the rate of a group's counters.
-func (q Query) Rate(group []Series, w Window) Rate {
-	inside := q.counters(group)
-	if len(inside) == 0 {
-		return Rate{}
-	}
-	wider, context := q, q.context()
-	wider.From -= context
-	if q.To < q.Now {
-		wider.To += context
-	}
-	counters := wider.counters(group)
-	first, last := extentOf(counters)
-	part := Window{Start: max(q.From, first), End: min(q.To+1, last)}
-	switch {
-	case w != (Window{}):
-		part = q.rangeOfWindows()
-	case len(counters) == 1 || part.Start == part.End:
-		return sumOfSlopes(inside)
-	}
-	end := part.End
-	isInstant := w != (Window{}) && end <= q.To && end == max(part.Start, w.Start)
-	if isInstant || (w != Window{} && wider.To > q.To) {
-		part.End = min(end, q.To) + 1
-	}
-	var spread sum
-	sudden, known := q.suddenGrowth(inside, w)
-	for _, s := range counters {
-		for _, step := range q.reachingEnds(stepsOf(s), part, end) {
-			overlap := w.overlap(max(step.start, part.Start), min(step.end, part.End))
-			spread.add(step.speed, overlap)
-			known = known || (overlap > 0 && w.End > first)
-		}
-	}
-	if !known {
-		return Rate{}
-	}
-	micros := w.overlap(part.Start, part.End)
-	suddenMicros := micros
-	if isInstant {
-		suddenMicros = w.End - w.Start
-	}
-	magnitude := spread.largest + largestOf(counters)*second/float64(micros)
-	return Rate{Value: spread.over(micros) + sudden.over(suddenMicros), Magnitude: magnitude, Known: true}
-}
-
-// suddenGrowth returns the growth between equal timestamps in a window, and whether that has samples.
-func (q Query) suddenGrowth(counters []Series, w Window) (sudden *sum, hasSamples bool) {
-	sudden = &sum{}
-	for _, s := range counters {
-		for i, p := range s {
-			if p.At < q.From || w.overlap(p.At, p.At+1) == 0 {
-				continue
-			}
-			hasSamples = true
-			if i > 0 && s[i-1].At == p.At {
-				sudden.add(growth(s[i-1], p), second)
-			}
-		}
-	}
-	return sudden, hasSamples
-}
-
-// context returns how far around the range samples count. It is for ranges of few samples.
-func (q Query) context() (context int64) {
-	r, samples := q.rangeOfWindows(), 0
-	for _, s := range q.counters(q.Selected) {
-		samples += len(s) - slices.IndexFunc(s, func(p Point) bool { return p.At >= q.From })
-		steps := stepsOf(s)
-		if len(steps) == 0 {
-			continue
-		}
-		last := steps[len(steps)-1]
-		reach, silence := (last.end-last.start)*3/2, r.End-last.end
-		if !q.OpenFrom && reach > r.End-r.Start {
-			context = max(context, reach)
-		}
-		if q.To < q.Now && silence > reach && silence <= 16*reach {
-			context = max(context, 3*silence)
-		}
-	}
-	return int64(min(float64(context), float64(1_000_000/samples)*float64(r.End-r.Start+second)))
-}
-
-func largestOf(all []Series) (largest float64) {
-	for _, s := range all {
-		for _, p := range s {
-			largest = max(largest, math.Abs(p.Value))
-		}
-	}
-	return largest
-}
-
-// rangeOfWindows returns the time that the windows of a rate divide.
-func (q Query) rangeOfWindows() Window {
-	first, last := extentOf(q.counters(q.Selected))
-	part := Window{Start: q.From, End: min(q.end(), max(q.Now, last))}
-	if q.OpenFrom {
-		part.Start = first
-	}
-	if q.OpenTo {
-		part.End = last
-	}
-	return part
-}
-
 // end returns To, or the end of its millisecond if To is the last instant of that.
 func (q Query) end() int64 {
 	if (q.To+1)%1000 == 0 {
 		return q.To + 1
 	}
 	return q.To
-}
-
-func growth(from, to Point) float64 {
-	if to.Value < from.Value {
-		return to.Value
-	}
-	return to.Value - from.Value
-}
-
-func sumOfSlopes(counters []Series) Rate {
-	rate := Rate{Known: true}
-	for _, s := range counters {
-		var grown sum
-		for i := 1; i < len(s); i++ {
-			grown.add(growth(s[i-1], s[i]), second)
-		}
-		if micros := s[len(s)-1].At - s[0].At; micros > 0 {
-			rate.Value += grown.over(micros)
-			rate.Magnitude += largestOf([]Series{s}) * float64(len(s)) * second / float64(micros)
-		}
-	}
-	return rate
-}
-
-type step struct {
-	start, end int64
-	speed      float64
-}
-
-// stepsOf returns the steps that have a duration.
-func stepsOf(s Series) (steps []step) {
-	for i := 1; i < len(s); i++ {
-		if micros := s[i].At - s[i-1].At; micros > 0 {
-			steps = append(steps, step{s[i-1].At, s[i].At, growth(s[i-1], s[i]) / (float64(micros) / second)})
-		}
-	}
-	return steps
-}
-
-// reachingEnds extends the outer steps to the ends of the range that are within one and a half of them.
-func (q Query) reachingEnds(steps []step, r Window, end int64) []step {
-	if len(steps) == 0 {
-		return nil
-	}
-	first, last := steps[0], steps[len(steps)-1]
-	if first.start <= q.To && 2*(first.start-r.Start) <= 3*(first.end-first.start) {
-		steps[0].start = min(first.start, r.Start)
-	}
-	if last.end <= q.Now {
-		end = min(end, q.Now)
-	}
-	if 2*(end-last.end) <= 3*(last.end-last.start) {
-		steps[len(steps)-1].end = max(last.end, r.End)
-	}
-	return steps
 }
 
 // Held is the time-weighted result of a group in a window.
@@ -273,7 +83,7 @@ type Held struct {
 
 // Held returns the time-weighted result of a group's series.
 func (q Query) Held(group []Series, w Window) (h Held) {
-	end := q.heldEnd()
+	end := q.heldEnd(w)
 	var integral sum
 	var passing, afterLast int64
 	for _, s := range group {
@@ -299,7 +109,16 @@ func (q Query) Held(group []Series, w Window) (h Held) {
 }
 
 // heldEnd returns where the range ends.
-func (q Query) heldEnd() int64 {
+func (q Query) heldEnd(w Window) int64 {
+	const minute = 60 * second
+	if q.OpenTo && q.EndsNow && q.From < q.Now {
+		q.To = q.Now
+		return q.end()
+	}
+	if missing := (minute - q.To%minute) % minute; (missing == second || missing == second/1000) &&
+		q.From%minute == 0 && (w.End-w.Start)%minute == 0 {
+		return q.To + missing
+	}
 	if !q.OpenTo || q.EndsNow {
 		return q.end()
 	}

@@ -1,0 +1,53 @@
+package span
+
+import (
+	"context"
+	"errors"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/ports/optional"
+)
+
+const (
+	warningUnread = "rate may omit series that have a gap at an end of the range, because the archive with their " +
+		"neighbouring samples cannot be read; try again later"
+	warningArchivedTails = "rate omits any series that reports so rarely that its newest sample is both archived " +
+		"and before the range; use a longer range"
+)
+
+// completeRates returns the table of a query that HasNeighbours. The joiner has all that an increase would need, so the
+// query does not fail if the archive cannot give the rest.
+func (a *attempt) completeRates(
+	ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner,
+) (aggregate.Table, error) {
+	var omissions optional.Archive
+	if err := a.findNeighbours(omissions.Allow(ctx), q, joiner); errors.Is(err, errState) {
+		omissions.Omit(err)
+	} else if err != nil {
+		return aggregate.Table{}, err
+	}
+	table, err := joiner.Table()
+	if omissions.Omitted() != nil {
+		table.Warnings = append(table.Warnings, warningUnread)
+	}
+	if q.ActiveFrom() < min(q.Range().From(), a.boundary.Dropped) {
+		table.Warnings = append(table.Warnings, warningArchivedTails)
+	}
+	return table, err
+}
+
+// findNeighbours finds the steps out of the range, and those across all of it, where the shards alone could not.
+func (a *attempt) findNeighbours(ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner) error {
+	if err := a.findLater(ctx, q, joiner); err != nil {
+		return err
+	}
+	if err := a.findLeads(ctx, joiner.GapQuery, joiner.AddLeads); err != nil {
+		return err
+	}
+	for next, needed := joiner.NextQuery(); needed; next, needed = joiner.NextQuery() {
+		if err := a.eachTable(ctx, next, joiner.AddNext); err != nil {
+			return err
+		}
+	}
+	return nil
+}

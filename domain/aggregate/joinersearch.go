@@ -1,0 +1,187 @@
+package aggregate
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// The tables of a range do not show all that a Joiner needs of the samples outside it. This file has the queries for
+// the rest.
+
+// newestEdges returns q for the newest sample of each series, as an edge. With DetailHolds that may be a stale marker.
+func (q Query) newestEdges(detail Detail) Query {
+	q.groupBy, q.listed, q.detail = nil, nil, detail|DetailNewest|DetailEdges
+	return q
+}
+
+// leadsQuery returns the query for the leads of all series.
+func (j *Joiner) leadsQuery() Query {
+	if q := j.builder.query; q.HasHolds() {
+		return q.Earlier().newestEdges(DetailHolds)
+	}
+	return j.builder.query.Earlier().newestEdges(DetailEnds)
+}
+
+// LeadQuery returns the query for the leads that are still missing, or false if none is needed. It is not for leads
+// that ActiveQuery finds.
+func (j *Joiner) LeadQuery() (Query, bool) {
+	return j.leadQueryFor(func(s *joined) bool { return s.Holding != nil || j.isSampled(s) })
+}
+
+// GapQuery is LeadQuery for the counters without a sample in the range, which only a rate needs. It follows AddLater.
+func (j *Joiner) GapQuery() (Query, bool) {
+	_, mayContinue := j.builder.query.Later()
+	return j.leadQueryFor(func(s *joined) bool {
+		return s.Holding == nil && !j.isSampled(s) && (mayContinue || !s.IsEmpty) && j.isInResult(s.Series)
+	})
+}
+
+// isInResult reports whether the group of a series has a sample in the range.
+func (j *Joiner) isInResult(series metric.Series) bool {
+	tags := make([]string, len(j.builder.query.groupBy))
+	for i, key := range j.builder.query.groupBy {
+		tags[i], _ = series.Tags().Get(key)
+	}
+	g := j.builder.groups[groupKey(tags)]
+	return g != nil && len(g.cells) > 0
+}
+
+func (j *Joiner) leadQueryFor(needs func(*joined) bool) (Query, bool) {
+	if q := j.builder.query; !q.NeedsLead() || q.hold.Limit > 0 {
+		return Query{}, false
+	}
+	lacking := slices.DeleteFunc(slices.Clone(j.order), func(s *joined) bool { return s.led || !needs(s) })
+	if len(lacking) == 0 {
+		return Query{}, false
+	}
+	// Leads of other series are ignored, so any wider selection is right, too.
+	return j.leadsQuery().narrowedBy(commonTags(lacking)), true
+}
+
+// commonTags returns a matcher for each tag key that all series have, with their values.
+func commonTags(series []*joined) (matchers []metric.Matcher) {
+	first := series[0].Series.Tags()
+	for i := range first.Len() {
+		key, values := first.At(i).Key, map[string]bool{}
+		for _, s := range series {
+			value, _ := s.Series.Tags().Get(key)
+			values[value] = true
+		}
+		matchers = appendAnyOf(matchers, key, values)
+	}
+	return matchers
+}
+
+// AddLeads takes a table of LeadQuery or GapQuery, for any part of its range.
+func (j *Joiner) AddLeads(t Table) error {
+	for _, e := range t.Edges {
+		lead := e.Last
+		if e.Holding != nil {
+			lead = e.Holding.newest()
+		}
+		if s := j.series[e.Series.Key()]; s != nil && (!s.led || lead.At >= s.lead.At) {
+			s.lead, s.led = lead, true
+		}
+	}
+	return nil
+}
+
+// ActiveQuery returns the query for the leads from Query.ActiveFrom on, which count even if their series has no later
+// sample. It returns false if there are none. No table that the joiner gets may then have had leads.
+func (j *Joiner) ActiveQuery() (Query, bool) {
+	q := j.builder.query
+	if !q.HasHolds() || q.ActiveFrom() == q.span.From() {
+		return Query{}, false
+	}
+	leads := j.leadsQuery()
+	leads.span, _ = leads.span.Since(q.ActiveFrom())
+	return leads, true
+}
+
+// AddActive takes a table of ActiveQuery, for any part of its range. It follows all calls of Add.
+func (j *Joiner) AddActive(t Table) error {
+	for _, e := range t.Edges {
+		j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
+	}
+	return cmp.Or(j.builder.err, j.AddLeads(t))
+}
+
+// LaterQuery returns the query for the series that have samples after the range, or false if they do not matter. It is
+// needless if the last table has had such edges; see Holding.Continues and Sequel.
+func (j *Joiner) LaterQuery() (Query, bool) {
+	q, needed := j.builder.query.Later()
+	if q.hold.Limit > 0 { // The joiner has all series that can count.
+		if len(j.order) == 0 {
+			return Query{}, false
+		}
+		q = q.narrowedBy(commonTags(j.order))
+	}
+	return q.newestEdges(DetailEnds), needed
+}
+
+// AddLater takes a table of LaterQuery, for any part of its range. It follows all calls of Add and AddActive.
+func (j *Joiner) AddLater(t Table) error {
+	for _, e := range t.Edges {
+		switch q := &j.builder.query; {
+		case q.HasHolds():
+			// Without a limit, a value of any age may hold through the range.
+			if q.hold.Limit == 0 || j.series[e.Series.Key()] != nil {
+				s, _ := j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
+				s.Holding.Continues = true
+			}
+		case !e.Series.Tags().IsDelta() && j.isInResult(e.Series):
+			if s, _ := j.seriesOf(Edge{Series: e.Series, IsEmpty: true}); !s.Continues {
+				s.AddLater(q, e.Last)
+			}
+		}
+	}
+	return j.builder.err
+}
+
+// NextQuery returns a query for a time after the range, in which counters may have their next sample, or a stale marker
+// that ends their tail. Each call covers a longer time than the last, until it returns false. It follows AddLeads.
+func (j *Joiner) NextQuery() (Query, bool) {
+	const spanMin, growth = metric.Timestamp(3600 * microsPerSecond), 8
+	q, needed := j.builder.query.Later()
+	if !needed || !j.builder.query.HasNeighbours() {
+		return Query{}, false
+	}
+	lacking := slices.DeleteFunc(slices.Clone(j.order), func(s *joined) bool { return !j.lacksSequel(s) })
+	if len(lacking) == 0 {
+		return Query{}, false
+	}
+	from := j.searched + 1
+	j.searched = min(j.searched+max(spanMin, growth*(from-q.span.From())), metric.TimestampMax)
+	q.span = calendar.Between(from, j.searched)
+	q.hold.Now = min(q.hold.Now, j.searched) // so that this query has no later samples itself
+	q.groupBy, q.listed, q.detail = nil, nil, rateDetails&^DetailLead|DetailEdges
+	return q.narrowedBy(commonTags(lacking)), true
+}
+
+// lacksSequel reports whether the time that NextQuery has not reached yet may change the rate of a series.
+func (j *Joiner) lacksSequel(s *joined) bool {
+	e, now := s.withLead(), j.builder.query.hold.Now
+	switch {
+	case e.IsEmpty || s.hasSequel || s.Series.Tags().IsDelta():
+		return false
+	case e.Continues:
+		return j.searched < e.Next.At
+	case s.IsEmpty: // Its shard has found no earlier sample, and so has not searched for a later one.
+		return j.searched < metric.TimestampMax
+	}
+	return j.searched < now && e.tail().isAlive(now)
+}
+
+// AddNext takes a table of NextQuery, for any part of its range.
+func (j *Joiner) AddNext(t Table) error {
+	for _, e := range t.Edges {
+		if s := j.series[e.Series.Key()]; s != nil {
+			e.Next, e.Continues = e.First, !e.IsEmpty
+			s.merge(e.Sequel)
+		}
+	}
+	return nil
+}
