@@ -186,12 +186,20 @@ func everyAggregationIsTranslated(t *testing.T, u *user) {
 // timeWeighted uses the customer whose only sample is 10, at the start of October 26.
 func timeWeighted(u *user, p *node.Process) {
 	u.wantCSV(threeDays+"metric=heat&agg=duration", fmt.Sprintf(dayRows, 2*86400, 2*90000, 2*86400))
-	u.wantCSV(threeDays+"metric=heat&agg=time_avg", fmt.Sprintf(dayRows, 20, 35, 20))
+	u.wantCSV(threeDays+"metric=heat&agg=time_avg&hold=forever", fmt.Sprintf(dayRows, 20, 35, 20))
 	u.wantText(warningsText, "")
 
+	const question = "What does it mean when a series is silent?"
 	const total = threeDays + "metric=usage&filter=customer%3Dc10&agg=integral&view=table"
 	u.visit("#/explore?" + total)
-	u.see("864,000", "100 % of the time lies after the last sample", "set Hold")
+	u.see("864,000", "Without Hold, a value holds", "set Hold to forever", question)
+	u.click("Gone: set a limit")
+	u.wantText("document.activeElement.name", "hold")
+	u.press(kb.Escape)
+	u.click("Unchanged: hold forever")
+	u.see("1,764,000")
+	u.wantText(warningsText, "")
+	u.await("document.querySelector('.hold-question') === null")
 	u.wantText("document.body.innerText.includes('Alert on this')", "false")
 	u.write("[name=hold]", "15m")
 	u.press(kb.Enter)
@@ -201,12 +209,14 @@ func timeWeighted(u *user, p *node.Process) {
 	u.await("document.querySelector('[name=hold]') === null")
 	u.wantCSV(threeDays+"metric=orders&agg=sum&hold=15m", fmt.Sprintf(dayRows, 32, 12, 20))
 
-	u.putDashboard(p, "energy", "", savedChart{"Energy", total + "&hold=1h"})
+	u.putDashboard(p, "energy", "", savedChart{"Energy", total})
 	u.visit("#/dashboards?name=energy")
-	u.see("36,000")
+	u.see("864,000", "Without Hold")
 	u.click("Edit the dashboard")
 	u.click("Edit the panel")
+	u.see(question)
 	u.write("dialog [name=hold]", "2h")
+	u.await("document.querySelector('dialog .hold-question').hidden")
 	u.click("Save")
 	u.await("document.querySelector('dialog[open]') === null")
 	u.see("72,000")

@@ -12,6 +12,7 @@ import { endedOfQuery, noQuerySettings } from "../query/settings.js";
 import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
 import { promqlEditor } from "../widgets/editor.js";
+import { holdQuestion, withHolds } from "../widgets/hold.js";
 import { Suggestions } from "../widgets/suggest.js";
 import { ThresholdEditor, editThresholds, fetchScale } from "../widgets/thresholdeditor.js";
 import { boardDialog } from "./boarddialog.js";
@@ -151,7 +152,7 @@ function queryFields(query, i, { suggestions, run, remove }) {
     sql: () => field("SQL, with $from, $to and $window", area("sql", 4)),
     form: () => el("div", { class: "fields" },
       grow(field("Metric", complete(input("metric"), suggestions.metrics()))),
-      functionFields(query, select("agg", functions), input("hold", "auto")), field("By", input("by")),
+      functionFields(query, select("agg", functions), input("hold", "not set")), field("By", input("by")),
       grow(field("Filters, one per line", area("filters", Math.max(1, query.filters.length), asLines)))),
   };
   const fields = (source[query.mode] ?? source.form)();
@@ -180,13 +181,16 @@ function levelsButton(draft, name) {
 
 // functionFields labels the controls of a draft's function and hold. The second shows only where it applies.
 function functionFields(draft, agg, hold) {
-  const optional = field("Hold", hold);
+  const optional = field("Hold", withHolds(hold));
+  const question = holdQuestion(hold);
   const update = () => {
     optional.hidden = !isTimeWeighted(draft);
+    question.hidden = optional.hidden || draft.hold !== "";
   };
   agg.addEventListener("change", update);
+  for (const event of ["input", "change"]) hold.addEventListener(event, update);
   update();
-  return [grow(field("Function", agg)), optional];
+  return [grow(field("Function", agg)), optional, question];
 }
 
 // tieSettings resets the settings of a draft, such as its unit and its mappings, for as long as its source names other

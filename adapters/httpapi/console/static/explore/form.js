@@ -15,6 +15,7 @@ import { translatedView, translation } from "../query/translate.js";
 import { complete } from "../widgets/complete.js";
 import { el, field, options } from "../widgets/dom.js";
 import { promqlEditor } from "../widgets/editor.js";
+import { holdQuestion, withHolds } from "../widgets/hold.js";
 import { patch } from "../widgets/inplace.js";
 import { automaticWindow, times } from "../widgets/times.js";
 import { optionFields, optionsButton } from "./chartoptions.js";
@@ -23,8 +24,6 @@ const editors = {
   promql: { create: promqlEditor, label: "Expression", runKey: "Enter" },
   sql: { create: sqlEditor, label: "Statement, with $from, $to, $window and $bucket", runKey: "Ctrl+Enter" },
 };
-const holds = [{ text: "15m" }, { text: "1h" }, { text: "1d" }, { text: "forever" }];
-const suggestHolds = () => ({ start: 0, choices: holds });
 
 // form returns the fields for the queries of a chart, with suggestions for them. Fields that are rarely needed appear
 // only while the button Options is pressed, which disclosure.expanded remembers.
@@ -131,12 +130,16 @@ function choice(query, suggestions, open, called) {
   const onchange = ({ target: { value } }) =>
     go({ ...query, ...newFunction(value), by: groupedFunctions.has(value) ? "" : query.by });
   const agg = el("select", { name: called("agg"), onchange }, options(functions, query.agg));
+  const hold = el("input", {
+    name: called("hold"), value: query.hold, onchange: change("hold"), placeholder: "not set",
+  });
   return [
     part("metric", "Metric", text("metric", { placeholder: "metric", onchange: choose }, suggestions.metrics())),
     part("function", "Function", agg),
-    isTimeWeighted(query) && part("hold", "Hold", text("hold", { placeholder: "auto" }, suggestHolds)),
+    isTimeWeighted(query) && part("hold", "Hold", withHolds(hold)),
     part("by", "By", text("by", { placeholder: "by tag" }, suggestions.groups(query.metric))),
     part("where", "Where", complete(filter, suggestions.filters(query.metric))),
+    isTimeWeighted(query) && query.hold === "" && holdQuestion(hold),
   ];
 }
 

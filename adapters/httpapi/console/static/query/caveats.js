@@ -13,19 +13,13 @@ import { averagesSamples, hasTranslation, translatedView } from "./translate.js"
 import { widthOf, windowOf } from "./windows.js";
 
 const ofSteps = ["increase", "rate", "delta"];
-const heldShareMax = 0.1; // as in raftmetrics query
 
 /**
- * heldCaveat returns a warning if a response rests on series that may have ended, unless the query limits their
- * time itself.
- * @param {{held_share?: number}} response
- * @param {{hold?: string}} query
+ * inFormTerms returns a warning of the node, with the form's field in place of the parameter hold.
+ * @param {string} warning
  */
-export function heldCaveat({ held_share: share = 0 }, { hold }) {
-  if (share <= heldShareMax || (hold && hold !== "forever")) return undefined;
-  return `${Math.round(100 * share)} % of the time lies after the last sample of a series, and counts with that ` +
-    "value. To stop counting dead devices, set Hold to a little more than the interval of their samples.";
-}
+export const inFormTerms = (warning) => warning.replace(/^without hold/, "Without Hold")
+  .replace("set hold=", "set Hold to ").replace("such as hold=", "such as ");
 
 /**
  * translationCaveats returns the warnings about PromQL or SQL that is the form's translation, or else undefined.

@@ -2,7 +2,7 @@
 
 import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
-import { heldCaveat } from "./caveats.js";
+import { inFormTerms } from "./caveats.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
 import { fetchHostNames } from "./hostnames.js";
@@ -111,7 +111,7 @@ async function run(query, convert, signal) {
     const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, heldCaveat(response, query), omission,
+      ...ofNode.filter((text) => !isTruncation(text)).map(inFormTerms), ...caveats, omission,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
