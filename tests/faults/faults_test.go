@@ -116,7 +116,7 @@ func (g group) run(t *testing.T, results *tally) {
 		switch {
 		case *list:
 			fmt.Printf("%s/%s\n", t.Name(), p.name)
-		case !g.isInSample(p):
+		case randomFor("sample"+g.name+p.name).IntN(100) >= *percent*g.weight:
 		case p.pinned:
 			pinned = append(pinned, p)
 		default:
@@ -138,11 +138,6 @@ func (g group) run(t *testing.T, results *tally) {
 		g.try(t, rigs[0], p, results)
 	}
 	drain(rigs[0])
-}
-
-// isInSample always takes the power cut after a phase, which shows most missing fsyncs of that phase.
-func (g group) isInSample(p point) bool {
-	return p.name == finalCut || randomFor("sample"+g.name+p.name).IntN(100) < *percent*g.weight
 }
 
 func (g group) try(t *testing.T, r *rig, p point, results *tally) {

@@ -17,9 +17,6 @@ type recording struct {
 	cuts  []cut // the last one is after the phase
 }
 
-// finalCut names the power cut after a phase.
-const finalCut = "cut:end"
-
 // cut is what a power cut leaves.
 type cut struct {
 	name  string
@@ -46,7 +43,7 @@ func (p phase) record(ctx context.Context, r *rig, ignored string) (*recording, 
 	if err == nil && len(rec.cuts) == 0 {
 		err = errors.New("the phase made no fsync")
 	}
-	rec.cuts = append(rec.cuts, cut{finalCut, r.cutPower()})
+	rec.cuts = append(rec.cuts, cut{"cut:end", r.cutPower()})
 	return rec, errors.Join(err, r.kill(ctx))
 }
 
