@@ -69,8 +69,8 @@ func (a *availability) endStep(now time.Duration, err error) {
 }
 
 // noteOutage records an outage that has lasted until now, if the owner of the group has a sign of one.
-func (gr *groupRunner) noteOutage(ctx context.Context, now time.Time) {
-	a, g := &gr.availability, &gr.plan.group
+func (gr *groupRunner) noteOutage(ctx context.Context) error {
+	a, g, now := &gr.availability, &gr.plan.group, gr.config.Clock.Now()
 	if gr.current == nil {
 		due := g.Next(gr.state.last)
 		late := isLate(g, due, now) && now.Sub(due) > failoverMax
@@ -82,16 +82,25 @@ func (gr *groupRunner) noteOutage(ctx context.Context, now time.Time) {
 	}
 	isNew := gr.state.alerts == nil
 	if !a.isUp && !isNew && hasAlerts(g) {
-		a.outage = a.outage.extend(gr.state.last, now)
+		// A process that was paused may still believe that it is the owner, while the others had only a failover.
+		newest, err := gr.lastEvaluation(ctx, gr.key, now)
+		if err != nil {
+			return err
+		}
+		wasReplaced := newest.After(g.Next(gr.state.last)) || !gr.owns() // The next entry may be its own.
+		if !wasReplaced {
+			a.outage = a.outage.extend(gr.state.last, gr.config.Clock.Now())
+		}
 	}
 	a.isUp = true
 	if a.outage == a.saved || !a.outage.affects(now) {
-		return
+		return nil
 	}
 	// Only another owner needs the record, so evaluations continue without it, and the next step tries again.
 	if err := gr.saveOutage(ctx, a.outage); err == nil {
 		a.saved = a.outage
 	}
+	return nil
 }
 
 // saveOutage stores from and firstUntil next to the alert state, a microsecond apart, at the time until.

@@ -214,7 +214,9 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 			return 0, err
 		}
 	}
-	gr.noteOutage(ctx, gr.config.Clock.Now())
+	if err := gr.noteOutage(ctx); err != nil {
+		return 0, err
+	}
 	gr.notifyEarly(ctx, now)
 	if gr.current == nil {
 		due := gr.due(now)

@@ -37,7 +37,7 @@ export function detachChart(chart, chosen) {
  * @returns {string}
  */
 function resolveAll(promql, chosen) {
-  const all = /** @type {Token[]} */ (tokenize(promql));
+  const all = tokenize(promql);
   const tokens = significant(all);
   const selectors = selectorsOf(tokens).map((selector) => ({ ...selector, operand: operandOf(selector, tokens) }));
   for (const { metric, matchers, operand } of selectors) {
@@ -60,7 +60,7 @@ function resolveAll(promql, chosen) {
       matcher.value.text = pattern === "" ? '".+"' : `${JSON.stringify(pattern)}, ${matcher.key.text}!=""`;
     }
   }
-  return all.map(({ text }) => text).join("");
+  return all.map((token) => token?.text).join("");
 }
 
 /** @param {Matcher} matcher */
