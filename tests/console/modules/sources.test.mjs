@@ -36,7 +36,9 @@ test("a panel keeps its minimum step on any screen, unless its range or its samp
     f("step=1h&span=30d&style=bars", "1h");
     f("step=3h&span=90d&style=bars", "3h");
     f("step=1h&span=90d&style=bars", "1d");
-    f("step=15s&span=1h", "1m");
+    f("step=15s&span=1h", "2m");
+    f("step=1m&span=6h", "2m"); // an increase needs two samples, and a sum only one
+    assert.equal(windowOf(scraped("mode=promql&promql=sum_over_time(m[$__interval])&step=1m&span=12h", 60)), "1m");
     f("step=1h&span=30d&window=1d", "1d");
   }
 });

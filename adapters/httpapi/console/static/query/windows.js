@@ -3,6 +3,7 @@
 import { isLocal, monthsIn } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
+import { significant, tokenize } from "../promql/lexer.js";
 import { followsWindows, hasWindows, languageOf } from "./languages.js";
 import { hasBars } from "./look.js";
 import { range } from "./range.js";
@@ -25,13 +26,21 @@ export function windowOf(query) {
   if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
   const { from, to } = range(query);
   const { spacing } = query;
-  const least = (to - from) / pointsMax(query);
   const cutsWindows = languageOf(query).cutsWindows(query);
   const fits = (width) => (cutsWindows ? isEven(width, spacing, to - from) : width >= spacing.interval);
   const minimum = milliseconds(query.step); // of an imported panel
-  if (to - from <= stepsMax * minimum && (fits(minimum) || minimum >= 2 * spacing.interval)) return query.step;
+  const needed = minimum > 0 && comparesInStep(query.promql) ? 2 * spacing.interval : 0;
+  const suits = minimum >= 2 * spacing.interval || (minimum >= needed && fits(minimum));
+  if (suits && to - from <= stepsMax * minimum) return query.step;
+  const least = Math.max(needed, (to - from) / pointsMax(query));
   const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
   return minimum > milliseconds(window) ? query.step : window;
+}
+
+// comparesInStep reports whether an expression has no value for a step with only one sample.
+function comparesInStep(promql) {
+  const outline = significant(tokenize(promql)).map(({ kind, text }) => (kind === "string" ? "" : text)).join(" ");
+  return /\b(i?rate|increase|i?delta|deriv|changes|resets) \([^[]*\[ \$\{?__interval/.test(outline);
 }
 
 // isEven reports whether windows of a width hold about equally many samples of each series. Unless the samples keep
