@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"testing"
 	"time"
@@ -27,6 +28,11 @@ func TestStatsTablesAndStacks(t *testing.T) {
 	loadAt(t, p, time.Now().Add(-time.Minute), lines...)
 	u := open(t, p.URL)
 	u.run("an import", importedPanels)
+	u.run("texts without levels are counted", func(_ *testing.T, u *user) {
+		u.visit("#/explore?mode=promql&promql=backup_age&view=table&mappings=" +
+			url.QueryEscape(`[{"to":7,"text":"fresh"},{"text":"old"}]`))
+		u.see("Value: 1 old, 249 fresh")
+	})
 	u.run("a stack reaches its total", stackHasOthers)
 }
 

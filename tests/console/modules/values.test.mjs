@@ -19,6 +19,7 @@ test("numbers have separators, and follow decimals", () => {
   f(-0.001, "number", 1, "0.0");
   f(0.0006482, "ratio", undefined, "0.065 %");
   f(0.0002, "percent", undefined, "0.0002 %");
+  f(0.99996, "ratio", undefined, "99.996 %");
   f(0.5, "ratio", 1, "50.0 %");
   f(2.5 * 2 ** 30, "bytes", 2, "2.50 GiB");
   f(12345.5, "suffix:EUR", 2, "12,345.50 EUR");

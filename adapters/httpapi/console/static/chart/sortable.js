@@ -17,6 +17,7 @@ import { describeLevels, withLevel } from "../widgets/level.js";
  * @property {(record: R) => any} show
  * @property {(record: R) => unknown} plain
  * @property {(record: R) => string | undefined} [level]
+ * @property {(record: R) => string | undefined} [mapped] the text that stands for the value, if any
  */
 
 /** @typedef {{ by?: string, descending?: boolean, shown?: number, worstFirst?: boolean }} State the reader's choices */
@@ -82,9 +83,23 @@ export function sortableTable(records, fields, state, { keepsOrder = false } = {
   return el("div", { class: "instant" },
     trouble !== "" && el("p", { class: "trouble" }, `${count(records.length)} rows: ${trouble}`,
       el("label", { class: "soft" }, worstFirst, "Worst first")),
+    trouble === "" && records.length > rowsInView && fields.map((field) => mappedCounts(records, field)),
     el("div", { class: "scroll" },
       el("table", { tabindex: "-1", "aria-label": "Values" }, el("thead", {}, el("tr", {}, heads)), body)),
     more);
+}
+
+/**
+ * mappedCounts says how often a column has each text, the rarest first. Without levels, any of them may be the bad one.
+ * @template R
+ * @param {R[]} records
+ * @param {Field<R>} field
+ */
+function mappedCounts(records, { title, mapped }) {
+  const texts = records.flatMap((record) => mapped?.(record) ?? []);
+  const counts = [...new Set(texts)].map((text) => ({ text, n: texts.filter((other) => other === text).length }));
+  const parts = counts.sort((a, b) => a.n - b.n).map(({ text, n }) => `${count(n)} ${text}`);
+  return counts.some(({ n }) => n < records.length) && el("p", {}, `${title}: ${parts.join(", ")}`);
 }
 
 /**

@@ -13,13 +13,13 @@ import { valueText } from "./values.js";
  * statTiles shows a single value without its name, unless the chart's text is "both". With "name", the name stands in
  * place of the value.
  * @param {InstantRow[]} rows
- * @param {{ queries: (Query & { analysis?: { sorts?: boolean } })[] }} options
+ * @param {{ queries: (Query & { analysis?: { sorts?: boolean } })[], large?: boolean }} options
  */
-export function statTiles(rows, { queries }) {
+export function statTiles(rows, { queries, large }) {
   if (rows.length === 0) return el("p", { class: "soft" }, "No series have a value at this time.");
   const [chart] = queries;
   const ranked = queries.length === 1 && (isTotal(chart) || chart.analysis?.sorts);
-  const tiles = tilesOf(rows, chart, { ranked });
+  const tiles = tilesOf(rows, chart, { ranked, large });
   const isList = chart.bar === "ranking" || (chart.bar !== "" && rows.length > 1);
   const showsNames = chart.text === "both" || (chart.text !== "name" && (isList || rows.length > 1));
   /** @param {import("./tiles.js").Tile} tile */
@@ -33,7 +33,7 @@ export function statTiles(rows, { queries }) {
   const levels = describeLevels(rows.map(({ level }) => level));
   return el("div", {}, el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw)),
     rows.length > tiles.length && el("p", { class: "soft" },
-      `and ${count(rows.length - tiles.length)} more, which the table lists`, levels && `; ${levels} in all`));
+      `and ${count(rows.length - tiles.length)} more`, levels && `; ${levels} in all`));
 }
 
 /** @param {number} share */

@@ -102,7 +102,8 @@ function valueField(query, headings) {
   const show = ({ cells: { [query]: row = {} } }) =>
     (isHistogram(row.value) ? histogram(row) : valueText(row, digitsOf[row.unit]));
   const level = ({ cells }) => cells[query]?.level;
-  return { id: `value ${query}`, title: headings[query] ?? "Value", numeric: true, key, show, level, plain };
+  const mapped = ({ cells }) => cells[query]?.text;
+  return { id: `value ${query}`, title: headings[query] ?? "Value", numeric: true, key, show, level, mapped, plain };
 }
 
 // isRanked reports whether the first query has put its values in order, as sort() and topk() do. Otherwise the order of

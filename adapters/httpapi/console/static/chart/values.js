@@ -37,7 +37,7 @@ function hasNoisyFraction(value, digits) {
 }
 
 /**
- * digitsFor shortens a small value, without making it 0: 0.0829, 0.065 %, 0.0002 %.
+ * digitsFor shortens a small value, without making it 0: 0.0829, 0.065 %, 0.0002 %. Nor is 99.996 % made 100.
  * @param {number} value
  * @param {string} unit
  * @param {number} digits
@@ -45,6 +45,7 @@ function hasNoisyFraction(value, digits) {
 function digitsFor(value, unit, digits) {
   const percent = Math.abs(100 * value / (wholeOf(unit) ?? NaN));
   if (percent >= 1e-9 && percent < 1e-3) return { decimals: -Math.floor(Math.log10(percent)) };
+  if (percent > 99.99 && percent < 100) return Math.max(digits, 7);
   if (!Number.isNaN(percent)) return percent < 1 ? digits - 2 : digits;
   return Math.abs(value) < 0.1 ? digits - 1 : digits;
 }

@@ -23,6 +23,9 @@ import { instantTable } from "../chart/table.js";
 import { detachChart } from "./allvalues.js";
 
 const columnsInHalf = 4; // a table with more takes the whole width
+const currentPeriods = new Map([
+  ["today", "today"], ["now/d", "today"], ["now/w", "this week"], ["now/M", "this month"], ["now/y", "this year"],
+]);
 const collator = new Intl.Collator(undefined, { numeric: true });
 
 export class Panel {
@@ -95,7 +98,8 @@ export class Panel {
     const { from, to } = range(this.query);
     const start = this.query.from || `-${this.query.span}`;
     const endsNow = start.startsWith("-") && isRelative(this.query) && this.query.to === "";
-    const text = endsNow ? `last ${start.slice(1)}` : `${moment(from)} – ${moment(to)}`;
+    const period = ["", "now"].includes(this.query.to) ? currentPeriods.get(start) : undefined;
+    const text = endsNow ? `last ${start.slice(1)}` : period ?? `${moment(from)} – ${moment(to)}`;
     this.ownRange.textContent = (shown || this.keepsRange) && !isOpen(this.query) ? text : "";
   }
 
@@ -163,8 +167,9 @@ export class Panel {
     // Unless a query orders them, series come in any order, and would change places with each refresh.
     const ordered = results.some((result) => result.ordered);
     if (!ordered) rows.sort((a, b) => a.query - b.query || collator.compare(a.name, b.name));
+    const options = { queries: all, state: this.tableState, large: this.large };
     const draw = this.view === "stat" ? statTiles : instantTable;
-    this.fill(rows.length > 0 ? draw(rows, { queries: all, state: this.tableState }) : null, false);
+    this.fill(rows.length > 0 ? draw(rows, options) : null, false);
     this.root.classList.toggle("several", rows.length > 1);
     return rows.length > 0;
   }
