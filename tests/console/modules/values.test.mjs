@@ -11,7 +11,8 @@ import { needsVersion2, read } from "../../../adapters/httpapi/console/static/qu
 test("numbers have separators, and follow decimals", () => {
   const f = (value, unit, decimals, want) => assert.equal(valueText({ value, unit, decimals }), want);
   f(123456789, "number", undefined, "123,456,789");
-  f(-1234.5678, "number", undefined, "-1,234.5678");
+  f(-1234.56, "number", undefined, "-1,234.56");
+  f(5664.1545, "number", undefined, "5,664");
   f(41174 / 3, "number", undefined, "13,725");
   f(1635064.1 + 0.15, "number", undefined, "1,635,064.25");
   f(217.53, "number", 0, "218");
@@ -59,6 +60,12 @@ test("bars and shares", () => {
 test("an hour that has just begun lowers no mean", () => {
   assert.deepEqual(figuresOf({ values: [90, null, 110, 4], additive: true, partial: [4] }, [1, 2, 3, 4]),
     { last: 4, max: 110, mean: 100, min: 90 });
+});
+
+test("a bar before the time range is in no figure", () => {
+  const f = (line) => figuresOf({ values: [400, 100, 100], step: 10, ...line }, [0, 10, 20], { from: 3, bars: true });
+  assert.deepEqual(f({}), { last: 100, max: 100, mean: 100, min: 100 });
+  assert.equal(f({ window: "10ms" }).max, 400); // which begins at its time
 });
 
 test("columns outlast the removal and the addition of a query", () => {

@@ -6,10 +6,15 @@ export const figureTitles = new Map([["last", "Last"], ["mean", "Mean"], ["min",
 
 /**
  * figuresOf takes the mean and the minimum of totals from whole windows: an hour that has just begun is no bad hour.
- * @param {{ values: (number | null)[], additive?: boolean, partial?: number[] }} line
+ * @param {import("./shapes.js").Line & { additive?: boolean, partial?: number[] }} line
  * @param {number[]} times
+ * @param {{ from?: number, bars?: boolean }} drawing
  */
-export function figuresOf({ values, additive, partial = [] }, times) {
+export function figuresOf(line, times, { from = -Infinity, bars = false } = {}) {
+  const { additive, partial = [] } = line;
+  const looksBack = line.window === undefined && line.step !== undefined;
+  const start = bars && looksBack ? from : -Infinity; // a bar that ends by then is not in the chart
+  const values = line.values.map((value, i) => (times[i] > start ? value : null));
   const all = /** @type {number[]} */ (values.filter((value) => value !== null));
   if (all.length === 0) return { last: null, mean: null, min: null, max: null };
   const whole = additive ? values.flatMap((value, i) => (partial.includes(times[i]) ? [] : value ?? [])) : all;

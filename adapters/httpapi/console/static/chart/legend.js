@@ -17,7 +17,8 @@ const numbers = Object.keys(columns).slice(1);
 // legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
 // first are listed until a button shows all.
 export function legend(data, chart) {
-  const rows = data.lines.map((line, index) => ({ ...figuresOf(line, data.times), name: line.name, line, index }));
+  const rows = data.lines.map((line, index) =>
+    ({ ...figuresOf(line, data.times, chart.span), name: line.name, line, index }));
   const long = rows.some((row) => numbers.reduce((sum, name) => sum + chart.write(row.line, row[name]).length, row.name.length) > rowMost);
   const body = el("tbody");
   const heads = Object.entries(columns).map(([by, label]) => el("th", { scope: "col" }, el("button", { type: "button", class: "plain", onclick: () => sortBy(by) }, label)));
@@ -87,7 +88,7 @@ function tableRow(row, chart, fill) {
 // starts with the highest peaks, which are what stands out in the chart.
 // figures is the chart's parameter, which adds columns of them.
 export function names(data, chart, figures = "") {
-  const entries = data.lines.map((line, index) => ({ line, index, ...figuresOf(line, data.times) }));
+  const entries = data.lines.map((line, index) => ({ line, index, ...figuresOf(line, data.times, chart.span) }));
   const shown = figures.split(",").filter((name) => figureTitles.has(name));
   if (entries.length > (shown.length > 0 ? rowsAtOnce : namesAtOnce)) entries.sort(order({ by: "max", down: true }));
   const pointing = ({ line, index }) => ({

@@ -30,7 +30,7 @@ const highestFirst = (a, b) =>
  * tilesOf returns the rows to show. None that it omits has a worse level than one of them.
  * @param {InstantRow[]} rows
  * @param {Query} chart
- * @param {{ ranked?: boolean, large?: boolean }} options ranked says that the query has put the most important rows first
+ * @param {{ ranked?: boolean, large?: boolean }} options ranked says that the most important rows come first
  * @returns {Tile[]}
  */
 export function tilesOf(rows, chart, { ranked = false, large = false } = {}) {

@@ -33,7 +33,7 @@ export function valueText({ value, unit = "", text, decimals }, digits = 4) {
  * @param {number} digits
  */
 function hasNoisyFraction(value, digits) {
-  return Math.abs(value) >= 10 ** (digits - 1) && Math.abs(Number(value.toFixed(4)) / value - 1) > 1e-13;
+  return Math.abs(value) >= 10 ** (digits - 1) && Math.abs(Number(value.toFixed(digits - 2)) / value - 1) > 1e-13;
 }
 
 /**
