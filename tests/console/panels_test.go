@@ -103,8 +103,11 @@ func barsOfPeriods(u *user, _ *node.Process) {
 		"increase(orders_total[$__interval] offset $__interval)": "[2400 2400 600]",
 		"rate(orders_total[$__rate_interval]) * $__interval_s":   "[2400 2400 600]",
 		"increase(orders_total[2d])":                             "[4800 4800 4800]",
+		"rate(orders_total[$__interval]) * 3600":                 "[100 100 100]",
+		"increase(orders_total[1d]) * 30":                        "[72000 72000 18000]",
 		// For these, today has no bar.
 		"rate(orders_total[1d]) * 86400":        "[2400 2400]",
+		"rate(orders_total[1d]) * 3600 * 24":    "[2400 2400]",
 		"orders_total - orders_total offset 1d": "[2400 2400]",
 	} {
 		if got := fmt.Sprintf("%.0f", u.draw(bars(promql, "&step=1d&span=1d"), "").Values); got != want {
@@ -113,6 +116,8 @@ func barsOfPeriods(u *user, _ *node.Process) {
 	}
 	u.visit("#/explore?" + bars("increase(orders_total[$__interval])", "&step=1h&span=90d"))
 	u.see("per 1d, not per 1h")
+	u.visit("#/explore?" + bars("increase(orders_total[1d]) / 24", "&step=1d&span=7d"))
+	u.see("complete steps of 1d only")
 	u.visit("#/explore?" + bars("increase(orders_total[1h])", "&span=7d"))
 	u.see("a bar each 2h, for the last 1h")
 	u.script("document.querySelector('.chart').focus()")

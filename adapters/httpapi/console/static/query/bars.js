@@ -2,6 +2,7 @@
 // The bars of PromQL at fixed steps. A bar stands for the time since the step before, while the ranges in its
 // expression decide which time its value covers.
 
+import { units } from "../base/format.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { hasBars } from "./look.js";
@@ -17,8 +18,11 @@ const tolerance = 0.1; // of a step; $__rate_interval exceeds it by one sample
  * quotients, such as watt-hours / 1000.
  * @param {string} promql
  */
-export const hasTotal = (promql) =>
-  tokenize(promql).some((token) => token?.kind === "function" && totals.includes(token.text));
+export function hasTotal(promql) {
+  const called = tokenize(promql).flatMap((token) => (token?.kind === "function" ? token.text : []));
+  const isMeter = called.includes("max_over_time") && called.includes("min_over_time");
+  return isMeter || called.some((name) => totals.includes(name));
+}
 
 /**
  * lengthsAfter returns the tokens that follow "[" or "offset", each with its milliseconds.
@@ -50,11 +54,19 @@ export function barPeriodOf(query) {
 const tokensOf = ({ promql }) => /** @type {Token[]} */ (tokenize(promql));
 
 /**
- * mayConvertTime finds a constant such as 7, 24 or 3600, which is right only for the range that its author wrote.
- * @param {Token} token
+ * spellsOutStep reports whether constants state the length of the step, as in rate(m[1d]) * 3600 * 24 or
+ * increase(m[1d]) / 24. They would be wrong for a part of it.
+ * @param {Token[]} tokens
+ * @param {number} step
  */
-const mayConvertTime = ({ kind, text }) =>
-  kind === "number" && Number(text) > 0 && [6, 7].some((factor) => Number(text) % factor === 0);
+function spellsOutStep(tokens, step) {
+  const factors = tokens.flatMap(({ kind, text }) => (kind === "number" ? Number(text) : []))
+    .filter((n) => n > 0 && (n % 6 === 0 || n % 7 === 0));
+  if (factors.length === 0) return false;
+  const isPerSecond = tokens.some(({ kind, text }) => kind === "function" && /^(i?rate|deriv)$/.test(text));
+  const lengths = (isPerSecond ? [units.s] : Object.values(units)).map((unit) => step / unit);
+  return [...factors, factors.reduce((a, b) => a * b)].some((n) => lengths.includes(n));
+}
 
 /**
  * lastBarOf returns the expression for the bar of a step that has only begun, or undefined if there is none that would
@@ -76,7 +88,7 @@ export function lastBarOf(query, elapsed) {
   // A meter's reading minus that of a step before is the total of a whole step.
   if (offsets.some(isStep) && !hasTotal(query.promql)) return undefined;
   const wholeSteps = ranges.filter(isStep);
-  if (wholeSteps.length > 0 && tokens.some(mayConvertTime)) return undefined;
+  if (wholeSteps.length > 0 && spellsOutStep(tokens, step)) return undefined;
   for (const { token } of wholeSteps) {
     if (token.kind !== "variable") token.text = "$__interval";
   }

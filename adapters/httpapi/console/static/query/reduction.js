@@ -3,10 +3,11 @@
 
 import { milliseconds, units } from "../base/format.js";
 import { selectorsIn } from "../promql/selector.js";
-import { barPeriodOf, hasTotal } from "./bars.js";
+import { barPeriodOf, hasTotal, lastBarOf } from "./bars.js";
 import { coarseInterval } from "./events.js";
 import { functionOf, isAggregate, labelOf } from "./functions.js";
 import { followsWindows } from "./languages.js";
+import { hasBars } from "./look.js";
 import { reducerOf } from "./reduce.js";
 import { averagesSamples } from "./translate.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
@@ -73,6 +74,8 @@ function describeStep(query) {
   const isPerStep = hasTotal(query.promql) && /\[\s*\$\{?__(rate_)?interval/.test(query.promql);
   if (isLonger && isPerStep) return `per ${step}, not per ${query.step}`;
   if (query.view !== "") return "";
+  const lacksLastBar = hasBars(query) && !followsWindows(query) && lastBarOf(query, units.s) === undefined;
+  if (lacksLastBar) return `complete steps of ${step} only`;
   const readsInstants = !query.promql.replace(/"(\\.|[^"\\])*"/g, "").includes("[");
   if (readsInstants && widthOf(step) > units.m && selectorsIn(query.promql).length > 0) return `${last} per ${step}`;
   return isLonger ? `step ${step}` : "";
