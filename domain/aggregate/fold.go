@@ -163,6 +163,13 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 	if f.hasHolds {
 		return f.hold.addAll(times, values)
 	}
+	if f.hasRates && len(times) > 0 {
+		before := Point{At: f.lastAt, Value: f.value}
+		if !f.some {
+			before.At = metric.Timestamp(times[0])
+		}
+		f.rate.steps.addAll(before, times, values)
+	}
 	for len(times) > 0 {
 		start, end := f.start, f.end
 		if at := metric.Timestamp(times[0]); f.cell == nil || at < start || at >= end {
@@ -193,9 +200,6 @@ func (f *Fold) follow(times []int64, values []float64) {
 			f.deltas.add(v, 0)
 		}
 	} else if f.detail&DetailSteps != 0 {
-		if f.hasRates {
-			f.rate.steps.addAll(Point{At: f.lastAt, Value: f.value}, times, values)
-		}
 		before := f.value
 		for _, v := range values {
 			if v < before {

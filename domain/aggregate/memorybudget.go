@@ -21,7 +21,7 @@ const (
 
 	timelineBytes = 160
 	timeCellBytes = 96
-	marginBytes   = 32 // of a Head or a Tail
+	tailBytes     = 32 // also of a Head
 )
 
 // reserveStepMax bounds how much a builder reserves ahead of its needs.

@@ -78,7 +78,7 @@ func (o *OuterSteps) addAll(before Point, times []int64, values []float64) {
 	}
 	last := len(times)
 	for wanted := len(o.Before) + 1; last > next && wanted > 0; last-- {
-		if last == 1 || times[last-1] > times[last-2] {
+		if stepTo(last-1).Micros > 0 {
 			wanted--
 		}
 	}

@@ -32,7 +32,10 @@ func (f *rateFold) addDeltas(start metric.Timestamp, sum Compensated) {
 // addStep spreads the growth between two samples at different times evenly over that time.
 func (f *rateFold) addStep(from, to Point) {
 	q := &f.timeline.b.query
-	inside := period{start: max(from.At, q.span.From()), end: min(to.At, q.rangeEnd())}
+	inside := period{start: max(from.At, q.span.From()), end: to.At}
+	if to.At > q.span.To() {
+		inside.end = q.rangeEnd()
+	}
 	f.timeline.addSegment(segment{period: inside, value: stepBetween(from, to).speed(), passes: true})
 }
 
@@ -107,7 +110,7 @@ func (f *rateFold) keepHead(h Head) {
 	t, q := f.timeline, &f.timeline.b.query
 	if h.At > q.span.From() && (!q.HasNeighbours() || h.Reach <= t.Samples.First()) {
 		t.Heads = append(t.Heads, h)
-		t.b.fail(t.b.charge(marginBytes))
+		t.b.fail(t.b.charge(tailBytes))
 	}
 }
 

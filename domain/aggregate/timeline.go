@@ -155,7 +155,7 @@ func (t *Timeline) bytes() int64 {
 	if t == nil {
 		return 0
 	}
-	return timelineBytes + int64(len(t.Cells))*timeCellBytes + int64(len(t.Heads)+len(t.Tails))*marginBytes
+	return timelineBytes + int64(len(t.Cells))*timeCellBytes + int64(len(t.Heads)+len(t.Tails))*tailBytes
 }
 
 // HasTimeline reports whether each group of q's table has a Timeline.
@@ -163,7 +163,7 @@ func (q Query) HasTimeline() bool { return q.detail&(DetailRates|DetailHolds) !=
 
 // ReserveTimelines reserves the memory for timelines that were built elsewhere, with so many parts in all.
 func (q Query) ReserveTimelines(timelines, cells, headsAndTails int) error {
-	return q.reserve(int64(timelines)*timelineBytes + int64(cells)*timeCellBytes + int64(headsAndTails)*marginBytes)
+	return q.reserve(int64(timelines)*timelineBytes + int64(cells)*timeCellBytes + int64(headsAndTails)*tailBytes)
 }
 
 // RestoreTimeline completes a timeline of which an adapter has set the exported fields. It returns Corrupt unless the

@@ -53,7 +53,7 @@ func (t timelineBuilder) addTail(tail Tail) {
 		t.Tails = t.b.slabs.tails.alloc(1)
 	}
 	t.Tails = append(t.Tails, tail)
-	t.b.fail(t.b.charge(marginBytes))
+	t.b.fail(t.b.charge(tailBytes))
 }
 
 // cell returns the cell of the window that contains at, which is valid until the next call. A new cell over a limit
@@ -114,5 +114,5 @@ func (h GroupHandle) takeTimeline(o *Timeline) error {
 	t.Samples = t.Samples.Hull(o.Samples)
 	t.Series += o.Series
 	t.Held.Add(o.Held)
-	return cmp.Or(b.err, b.charge(int64(len(o.Heads)+len(o.Tails))*marginBytes))
+	return cmp.Or(b.err, b.charge(int64(len(o.Heads)+len(o.Tails))*tailBytes))
 }
