@@ -2230,7 +2230,7 @@ components:
           start: {type: string, format: date-time}
           end: {type: string, format: date-time}
           local_start: {type: string, format: date-time, description: "Only with timezone: start, with the offset of that zone"}
-          partial: {type: boolean, description: "Only if the range cuts the window, it has not ended yet, or its rate counts a late series"}
+          partial: {type: boolean, description: "Only if the range cuts the window, it has not ended yet, or its rate depends on a late series"}
           aggregations: {$ref: "#/components/schemas/Aggregations"}
     Aggregate:
       type: object

@@ -53,7 +53,7 @@ type computation struct {
 // extent says how far all selected samples reach, also those of groups that the result omits.
 type extent struct {
 	windows      metric.Interval // of the starts of their windows
-	holds        metric.Interval // the hull of the Samples of their held values
+	rates, holds metric.Interval // the hulls of the timelines' Samples
 	hasNewSeries bool            // see Table.HasNewSeries
 }
 
@@ -66,7 +66,7 @@ func (e *extent) addWindows(t Table) {
 func newComputation(request Request, tables Tables) *computation {
 	return &computation{
 		Tables: tables, request: request,
-		extent: extent{windows: metric.NoTime, holds: metric.NoTime},
+		extent: extent{windows: metric.NoTime, rates: metric.NoTime, holds: metric.NoTime},
 	}
 }
 
@@ -168,14 +168,14 @@ func (c *computation) readSamples() error {
 	return c.completeRates(q)
 }
 
-// samplesOf returns the hull of the Samples of the table's timelines, or ErrNoDetail if a group has none.
-func samplesOf(t Table) (metric.Interval, error) {
+// samplesOf returns the hull of the Samples of the groups' timelines, or ErrNoDetail if a group has none.
+func samplesOf(groups []Group) (metric.Interval, error) {
 	all := metric.NoTime
-	for i := range t.Groups {
-		if t.Groups[i].Timeline == nil {
+	for i := range groups {
+		if groups[i].Timeline == nil {
 			return all, ErrNoDetail
 		}
-		all = all.Hull(t.Groups[i].Timeline.Samples)
+		all = all.Hull(groups[i].Timeline.Samples)
 	}
 	return all, nil
 }
@@ -193,7 +193,7 @@ func (c *computation) readHolds() error {
 	if err != nil {
 		return err
 	}
-	samples, err := samplesOf(t)
+	samples, err := samplesOf(t.Groups)
 	if err != nil {
 		return err
 	}

@@ -38,21 +38,17 @@ func (t Tail) isAlive(now metric.Timestamp) bool { return t.At <= now && now <= 
 
 // completeRates closes the timelines of the kept groups, which are from the table of q.
 func (c *computation) completeRates(q Query) error {
-	if slices.ContainsFunc(c.kept, func(g Group) bool { return g.Timeline == nil }) {
-		return ErrNoDetail
+	samples, err := samplesOf(c.kept)
+	if err != nil {
+		return err
 	}
+	c.extent.rates = c.extent.rates.Hull(samples)
 	if err := c.readSparseTails(q); err != nil {
 		return err
 	}
 	b := NewBuilder(q)
 	for _, g := range c.kept {
-		t := timelineBuilder{Timeline: g.Timeline, b: b}
-		if c.extent.hasNewSeries {
-			for i := range t.Tails {
-				t.Tails[i].Grace = 0
-			}
-		}
-		t.closeRate()
+		timelineBuilder{Timeline: g.Timeline, b: b}.closeRate(&c.extent)
 	}
 	return b.err
 }
@@ -101,8 +97,17 @@ func (t *Timeline) longestReach(now metric.Timestamp) (longest metric.Timestamp)
 }
 
 // closeRate sets the period of a merged timeline, and adds the heads and tails that count.
-func (t timelineBuilder) closeRate() {
+func (t timelineBuilder) closeRate(all *extent) {
 	from, now := t.b.query.span.From(), t.b.query.hold.Now
+	t.certain.end = math.MaxInt64
+	for i, tail := range t.Tails {
+		if needsGrace := tail.Reach < now && tail.isAlive(now); needsGrace {
+			t.certain.end = min(t.certain.end, tail.At)
+		}
+		if all.hasNewSeries {
+			t.Tails[i].Grace = 0
+		}
+	}
 	t.Tails = slices.DeleteFunc(t.Tails, func(tail Tail) bool { return tail.At < from && !tail.isAlive(now) })
 	for _, tail := range t.Tails {
 		if tail.At < from { // Its node could not tell that the series counts.
@@ -113,9 +118,15 @@ func (t timelineBuilder) closeRate() {
 	if t.Samples.IsEmpty() {
 		return
 	}
-	t.chooseStart()
-	t.chooseEnd()
+	samples := t.Samples
+	if !t.b.query.window.IsZero() { // The groups of a window add up only if they are divided by the same time.
+		samples = samples.Hull(all.rates)
+	}
+	t.chooseStart(samples.First())
+	t.chooseEnd(samples.Last())
+	t.certain.start = t.period.start
 	for _, h := range t.Heads {
+		t.certain.start = max(t.certain.start, h.At)
 		t.addSegment(segment{period: period{start: t.period.start, end: h.At}, value: h.Value, passes: true})
 	}
 	for _, tail := range t.Tails {
@@ -126,14 +137,14 @@ func (t timelineBuilder) closeRate() {
 	t.sort()
 }
 
-// chooseStart sets the start of the period, and keeps the heads that are extended to it. They are if it is the group's
+// chooseStart sets the start of the period, and keeps the heads that are extended to it. They are if it shrinks to the
 // first sample, so that staggered series begin together.
-func (t timelineBuilder) chooseStart() {
+func (t timelineBuilder) chooseStart(first metric.Timestamp) {
 	q := &t.b.query
 	t.period.start = q.span.From()
-	shrinks := (q.window.IsZero() || q.span.From() == metric.TimestampMin) && t.Samples.First() >= q.span.From()
+	shrinks := (q.window.IsZero() || q.span.From() == metric.TimestampMin) && first >= q.span.From()
 	if shrinks {
-		t.period.start = t.Samples.First()
+		t.period.start = first
 	}
 	extends := shrinks || !q.HasNeighbours()
 	t.Heads = slices.DeleteFunc(t.Heads, func(h Head) bool { return !extends || h.Reach > t.period.start })
@@ -141,8 +152,8 @@ func (t timelineBuilder) chooseStart() {
 
 // chooseEnd sets the end of the period, and keeps the tails that are extended to it: those that are alive, and those
 // that reach an end after which nothing is known.
-func (t timelineBuilder) chooseEnd() {
-	q, last := &t.b.query, t.Samples.Last()
+func (t timelineBuilder) chooseEnd(last metric.Timestamp) {
+	q := &t.b.query
 	to, now, hasWindows := q.span.To(), q.hold.Now, !q.window.IsZero()
 	end := min(q.rangeEnd(), max(now, last))
 	shrinks := (!hasWindows || to == metric.TimestampMax) && last <= to
@@ -151,21 +162,22 @@ func (t timelineBuilder) chooseEnd() {
 	}
 	extends := shrinks || to >= now || !q.HasNeighbours()
 	t.Tails = slices.DeleteFunc(t.Tails, func(tail Tail) bool {
-		hasLastInstant := tail.At == end && last == end
+		hasLastInstant := tail.At == end && t.Samples.Last() == end
 		return !tail.isAlive(now) && !(extends && tail.Reach >= end) && !hasLastInstant
 	})
 
-	t.certain = math.MaxInt64
 	if shrinks && hasWindows {
-		if len(t.Tails) > 0 && !slices.ContainsFunc(t.Tails, func(tail Tail) bool { return !tail.isAlive(now) }) {
-			end = max(end, now) // Otherwise filled windows would show a late group as ended.
+		areAlive := len(t.Tails) > 0
+		for _, tail := range t.Tails {
+			if !tail.isAlive(now) {
+				areAlive = false
+				t.certain.end = min(t.certain.end, tail.At)
+			}
 		}
-		t.certain = end
-	}
-	for _, tail := range t.Tails {
-		if needsGrace := tail.Reach < now && tail.isAlive(now); needsGrace {
-			t.certain = min(t.certain, tail.At)
+		if areAlive { // Otherwise filled windows would show a late group as ended.
+			end = max(end, now)
 		}
+		t.certain.end = min(t.certain.end, end)
 	}
 	t.period.end = end
 	if hasWindows && end <= to && end == max(t.period.start, q.window.Start(end)) {
@@ -190,9 +202,10 @@ func (t *Timeline) partOf(w period) metric.Timestamp {
 	return min(w.end, t.period.end) - max(w.start, t.period.start)
 }
 
-// isPartial reports whether the rate in a window covers only a part of it, or rests on a grace. t may be nil.
+// isPartial reports whether the rate in a window depends on where the range ends, or on a late series.
+// t may be nil.
 func (t *Timeline) isPartial(w period) bool {
-	return t != nil && t.partOf(w) > 0 && (w.start < t.period.start || w.end > t.certain)
+	return t != nil && t.partOf(w) > 0 && (w.start < t.certain.start || w.end > t.certain.end)
 }
 
 // rateIn returns the rate in a window, given its integrals.

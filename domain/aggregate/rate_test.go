@@ -131,8 +131,8 @@ func TestRateOfLateSeries(t *testing.T) {
 	f(-30, "1", ticking(t, "a", -900, -161, 60))
 	f(-30, "1", ticking(t, "a", -900, -43, 5))
 
-	f(-90, "2 1 1", late, ticking(t, "b", -230, 0, 10)) // which may have replaced it
-	f(-90, "2 1 1", late, ticking(t, "b", 0, 0, 10))
+	f(-90, "2 1! 1!", late, ticking(t, "b", -230, 0, 10)) // which may have replaced it
+	f(-90, "2 1! 1!", late, ticking(t, "b", 0, 0, 10))
 	f(-90, "2 2! 2!", late, ticking(t, "b", -240, 0, 10))
 	f(-90, "2 2! 2!", late, ticking(t, "b", 9000, 9000, 10)) // a wrong clock
 
@@ -142,6 +142,15 @@ func TestRateOfLateSeries(t *testing.T) {
 	late.times, late.values = append(late.times, -50*second), append(late.values, metric.StaleMarker)
 	f(-90, "2 1 1", late)
 	f(-30, "1", late)
+}
+
+func TestReplacedPodsAddUpInOpenRange(t *testing.T) {
+	req := between(t, 0, 3, 1, "rate")
+	req.Query = mustQuery(t, aggregate.QuerySpec{Window: req.Query.Window(), GroupBy: []string{"host"}})
+	got := numbers(t, req, ticking(t, "a", 0, 4500, 60), ticking(t, "b", 4500, 9000, 60))
+	if want := "1 0.25 0.75 1!"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
 }
 
 // TestWindowHasOneRate compares the whole windows of a request with those of one group in a longer range.
@@ -163,7 +172,9 @@ func TestWindowHasOneRate(t *testing.T) {
 			return result
 		}
 		a, b := anyInstant.Draw(r, "from"), anyInstant.Draw(r, "to")
-		result := rates(min(a, b), max(a, b), all)
+		result := rates(
+			rapid.SampledFrom([]int64{min(a, b), int64(metric.TimestampMin)}).Draw(r, "or open from"),
+			rapid.SampledFrom([]int64{max(a, b), int64(metric.TimestampMax)}).Draw(r, "or open to"), all)
 		for read := result.Read(); read.NextGroup(); {
 			alone := slices.DeleteFunc(slices.Clone(all), func(one trace) bool {
 				return one.series.Tags().At(0) != read.Tags[0]

@@ -27,7 +27,7 @@ type Timeline struct {
 	Held    Compensated // with DetailHolds: the part of the cells' time that lies after series' last samples
 
 	period  period                   // of a closed rate: the part of the range by which it is divided
-	certain metric.Timestamp         // of a closed rate: windows that end later are partial
+	certain period                   // of a closed rate: windows that reach beyond it are partial
 	recent  int                      // index of the last cell looked up
 	byStart map[metric.Timestamp]int // index by start; nil while cells are ascending
 }

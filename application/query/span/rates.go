@@ -11,7 +11,7 @@ import (
 const (
 	warningUnread = "rate may omit series that have a gap at an end of the range, because the archive with their " +
 		"neighbouring samples cannot be read; try again later"
-	warningArchivedTails = "rate omits any series that reports so rarely that its newest sample is both archived " +
+	warningArchivedTails = "rate may omit series that report so rarely that their newest sample is both archived " +
 		"and before the range; use a longer range"
 )
 

@@ -41,7 +41,7 @@ func (q Query) Rate(group []Series, w Window) Rate {
 		for _, step := range c.steps {
 			overlap := w.overlap(max(step.start, part.Start), min(step.end, part.End))
 			spread.add(step.speed, overlap)
-			known = known || overlap > 0
+			known = known || (overlap > 0 && w.End > first)
 		}
 	}
 	if !known {
@@ -123,6 +123,12 @@ func (q Query) isNew(s Series) bool {
 
 // extend returns the part of the range by which growth is divided, and extends the outer steps that reach its ends.
 func (q Query) extend(counters []counter, samples Window, hasWindows bool) Window {
+	last := samples.End
+	for _, s := range q.Selected {
+		if s = q.counted(s); hasWindows && len(s) > 0 && s[0].At <= q.To && s[len(s)-1].At >= q.From {
+			samples = Window{Start: min(samples.Start, s[0].At), End: max(samples.End, s[len(s)-1].At)}
+		}
+	}
 	part := Window{Start: q.From, End: min(q.end(), max(q.Now, samples.End))}
 	beginsWithSamples := (q.OpenFrom || !hasWindows) && samples.Start >= q.From
 	endsWithSamples := (q.OpenTo || !hasWindows) && samples.End <= q.To
@@ -141,7 +147,7 @@ func (q Query) extend(counters []counter, samples Window, hasWindows bool) Windo
 			first.start = part.Start
 		}
 		reachesEnd := (endsWithSamples || q.To >= q.Now) && c.reach >= part.End
-		if c.isAlive || reachesEnd || (c.last == part.End && c.last == samples.End) {
+		if c.isAlive || reachesEnd || (c.last == part.End && c.last == last) {
 			c.steps[len(c.steps)-1].end = math.MaxInt64
 			alive = append(alive, c.isAlive)
 		}
