@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var backfillSeeds = flag.Uint64("backfill-seeds", 2, "the number of seeds of TestRepeatedBackfills")
@@ -20,7 +21,8 @@ var backfillSeeds = flag.Uint64("backfill-seeds", 2, "the number of seeds of Tes
 func TestRepeatedBackfills(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
-	for seed := range *backfillSeeds {
+	first := testseed.Get()
+	for seed := first; seed < first+*backfillSeeds; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { repeatBackfills(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -34,6 +34,9 @@ type summarized struct {
 // typeDownsampling backfills old days by the guide, and then lets its rules run across midnight while samples arrive.
 func typeDownsampling(t *testing.T) {
 	nodetest.Long(t)
+	if !nodetest.HasSettableClock() {
+		t.Skip("-binary needs the build tag clockoffset")
+	}
 	const day = 24 * time.Hour
 	midnight := time.Now().UTC().Truncate(day).Add(2 * day)
 	now := midnight.Add(-90 * time.Minute)
