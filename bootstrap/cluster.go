@@ -91,7 +91,7 @@ func (m *member) buildRetention() {
 		files = store
 	}
 	m.retention = retention.NewAdmin(retention.AdminConfig{
-		Store: m.admin, Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: retainer,
+		Store: m.retentionHistory(), Shards: shards, Policy: m.view, Heartbeat: m.heartbeat, Proposer: retainer,
 		Queries: m.queries, Selectors: selectorParser{}, Timer: n.clock,
 		Self: n.self().ID(), View: m.view, Files: files, Flusher: m.maintainer,
 	})
@@ -209,4 +209,8 @@ func (m *member) closeFormerPeers(ctx context.Context) error {
 		case <-changed:
 		}
 	}
+}
+
+func (m *member) retentionHistory() retention.History {
+	return retention.History{PolicyStore: m.admin, Documents: m.documents, View: m.view, Clock: m.clock}
 }

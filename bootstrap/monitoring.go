@@ -117,6 +117,7 @@ func (m *member) buildMonitoring() (err error) {
 	mon.backfiller = backfill.New(backfill.Config{
 		Files: m.ruleFiles, Registry: n.registry, Engine: m.newRuleEngine(setup, workload.Clients),
 		Recorder: m.ownRecorder(), Queries: m.queries, View: m.view, Clock: m.clock, Timer: n.clock,
+		History: m.retentionHistory(),
 	})
 	mon.matchers = &monitoring.MatcherWatch{
 		Registry: n.registry, Router: mon.router, Checker: engine, Clock: m.clock, Timer: n.clock, Observer: n.events,

@@ -119,6 +119,29 @@ func TestBackfillCorrectsOnlyWhereInputIsIntact(t *testing.T) {
 	})
 }
 
+func TestBackfillCorrectsWhatNoPolicyHasReached(t *testing.T) {
+	for _, expression := range []string{
+		"sum_over_time(orders[30d])", "sum_over_time(orders[30d]) - (sum_over_time(refunds[30d]) or vector(0))",
+	} {
+		withOrders(t, "0", func(b orderBook) {
+			b.backfill("1h", expression)
+			for _, keep := range []string{"1y", "2y", "2y"} {
+				b.retain(keep)
+			}
+			b.addOrder("", 100)
+			b.backfill("1h", expression)
+			b.want("last", 1441)
+		})
+	}
+	withOrders(t, "0", func(b orderBook) {
+		b.backfill("1h", "sum_over_time(orders[1h])")
+		b.retain("5d")
+		b.retain("0")
+		b.send(http.MethodDelete, "/metrics/orders?from=-3d&to=-2d", "")
+		b.backfill("1h", "sum_over_time(orders[1h])", "kept", "leftover")
+	})
+}
+
 func TestBackfillKeepsResultsThatOutlivedTheirInput(t *testing.T) {
 	withOrders(t, "0", func(b orderBook) {
 		const hourly = "sum(sum_over_time(orders[1h])) or vector(0)"

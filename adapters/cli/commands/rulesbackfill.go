@@ -34,7 +34,7 @@ func (r backfillResponse) reportLater(s *session) {
 		records[l.From] = append(records[l.From], l.Record)
 	}
 	for _, from := range slices.Sorted(maps.Keys(records)) {
-		s.notef("the backfill of %s begins at %s: earlier input has expired",
+		s.notef("the backfill of %s begins at %s: earlier input is outside the retention",
 			show.Plain(show.Abbreviate(records[from])), from)
 	}
 }
@@ -45,8 +45,8 @@ func (r backfillResponse) reportUnchanged(s *session) {
 		s.notef("skipped %s for which the series already has a result at another time", plural(r.Skipped, "period"))
 	}
 	if r.Kept > 0 {
-		s.notef("kept %s that the stored samples do not reproduce, because input may have expired",
-			plural(r.Kept, "result"))
+		s.notef("kept %s that the stored samples do not reproduce, because input may have expired; only where "+
+			"you know that it is complete, delete them and backfill again", plural(r.Kept, "result"))
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 			others := samplesIn(f)
 			p.End()
 			s.notef("The recorded metrics have %s samples at other times than their rules': from another writer, "+
-				"or from before a change of the group's name, interval or offset.", others)
+				"or from before a change of the group's name or offset. For another interval, record a new metric.", others)
 			if err := s.confirm(ctx, "Keep them, and fill only the other periods?"); err != nil {
 				return err
 			}

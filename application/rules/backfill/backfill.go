@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -38,6 +39,12 @@ var ErrBusy = fault.New(fault.Exhausted, "past_running",
 	"this node is backfilling other rules; retry when that has finished, or use another node").
 	WithRetryAfter(time.Minute)
 
+// RetentionHistory knows what earlier retention policies have expired.
+type RetentionHistory interface {
+	// ExpiredBefore returns a time from which on no policy before that of state has expired a sample.
+	ExpiredBefore(state *cluster.State) metric.Timestamp
+}
+
 // Config holds the dependencies of a Backfiller.
 type Config struct {
 	Files    *rulefiles.Service // searched first: it has every acknowledged change
@@ -45,6 +52,7 @@ type Config struct {
 	Engine   outbound.BackfillEngine
 	Recorder inbound.Recorder
 	Queries  inbound.Queries
+	History  RetentionHistory
 	View     outbound.ClusterView // has the retention policy and the archive
 	Clock    outbound.Clock       // shows the cluster's time
 	Timer    outbound.Timer
@@ -76,7 +84,7 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 	to := min(req.To, metric.Timestamp(b.config.Clock.Now().UnixMicro()))
 	r := &run{
 		Backfiller: b, jobs: jobs, from: max(req.From, closed), to: to, leftover: leftovers{},
-		policyChanged: !state.HasFirstRetention(),
+		expiredBefore: b.config.History.ExpiredBefore(state),
 	}
 	if req.From < closed && to < closed {
 		return inbound.BackfillReply{}, archive.ClosedError("the backfill lies", req.From, closed)
@@ -99,10 +107,9 @@ func (b *Backfiller) Backfill(ctx context.Context, req inbound.BackfillRequest) 
 // run is one backfill.
 type run struct {
 	*Backfiller
-	jobs     []*job
-	from, to metric.Timestamp
-	// policyChanged is set if an earlier retention policy may have expired more than the present one.
-	policyChanged bool
+	jobs          []*job
+	from, to      metric.Timestamp
+	expiredBefore metric.Timestamp // see RetentionHistory
 
 	samples, skipped, kept int
 	leftover               leftovers

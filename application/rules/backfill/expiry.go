@@ -32,24 +32,18 @@ func (r *run) findIntact(ctx context.Context, j *job) error {
 		j.intactFrom = metric.TimestampMin
 		return nil
 	}
-	start := slices.Min(starts)
-	if r.policyChanged {
-		start = slices.Max(starts) // Each metric may have had its own period.
-	}
+	// Each metric may have had its own period.
+	start := max(slices.Min(starts), min(slices.Max(starts), r.expiredBefore))
 	outlived := false
 	if start > needed {
 		if outlived, err = r.hasResultBefore(ctx, j, start.MillisecondStart()); err != nil {
 			return err
 		}
 	}
-	switch {
-	case outlived:
-		j.intactFrom = start + micros(j.lookback)
-	case r.policyChanged: // Cut-offs are whole hours.
-		j.intactFrom = metric.Timestamp(start.Time().Truncate(time.Hour).UnixMicro()) + micros(j.lookback)
-	default:
-		j.intactFrom = metric.TimestampMin
+	if !outlived { // Cut-offs are whole hours.
+		start = min(metric.Timestamp(start.Time().Truncate(time.Hour).UnixMicro()), r.expiredBefore)
 	}
+	j.intactFrom = start + micros(j.lookback)
 	return nil
 }
 

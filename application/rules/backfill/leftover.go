@@ -78,7 +78,9 @@ func (r *run) findLeftovers(j *job) {
 			at := result.at
 			accounts := func(s *job) bool { return s.accountsFor(series, at) }
 			explains := func(g *rule.Group) bool { return g.WritesAt(at) && mayRecord(g, series) }
-			mayLackInput := func(s *job) bool { return at < s.intactFrom || (r.policyChanged && !s.producedAt[at]) }
+			mayLackInput := func(s *job) bool {
+				return at < s.intactFrom || (at-micros(s.lookback) < r.expiredBefore && !s.producedAt[at])
+			}
 			switch {
 			case slices.ContainsFunc(siblings, accounts) || slices.ContainsFunc(others, explains):
 			case slices.ContainsFunc(siblings, mayLackInput):

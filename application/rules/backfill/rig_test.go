@@ -9,6 +9,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
@@ -48,6 +49,7 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 		config: backfill.Config{
 			Files: rulefiles.New(documents, parser), Registry: rules.NewRegistry(), Engine: engine, Recorder: recorder,
 			Queries: queries, View: meta.NewView(states.New(t, "a")), Clock: states.Clock{}, Timer: states.Clock{},
+			History: retention.History{Documents: documents},
 		},
 	}
 	documents.EXPECT().Fence(gomock.Any()).DoAndReturn(func(context.Context) error { return r.fenceErr }).AnyTimes()
