@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -18,9 +19,8 @@ const (
 	historyLength = 5 * time.Minute
 	// deliveryMax is how long after its timestamp a sample may arrive while the cluster is up.
 	deliveryMax = time.Minute
-	// intervalDefault stands for the interval of a series with fewer than stepsMin steps between its samples.
-	intervalDefault = time.Minute
-	stepsMin        = 2
+	// stepsMin is how many steps between samples show the schedule of a series.
+	stepsMin = 2
 	// selectedMetricsMax bounds the metrics that are read for a selector without a name.
 	selectedMetricsMax = 100
 )
@@ -65,12 +65,20 @@ func (s *history) hasEnded(o outage) bool {
 	return s.isStale || (s.steps >= stepsMin && o.from.Sub(s.last) > s.stepMax+deliveryMax)
 }
 
+// intervalIn returns the time after which the next sample is due, for a rule that reads a range of some length.
+func (s *history) intervalIn(length time.Duration) time.Duration {
+	switch {
+	case s.steps == 0: // There may be none, so it is missed only once the rule no longer sees this one.
+		return min(cmp.Or(length, historyLength), historyLength)
+	case s.steps < stepsMin:
+		return max(s.stepMin, deliveryMax)
+	}
+	return s.stepMin
+}
+
 // presenceIn returns the presence of the series in a range that ends at a time.
 func (s *history) presenceIn(length time.Duration, end time.Time, o outage) presence {
-	next := s.last.Add(intervalDefault)
-	if s.steps >= stepsMin {
-		next = s.last.Add(s.stepMin)
-	}
+	next := s.last.Add(s.intervalIn(length))
 	switch {
 	case !next.After(end) && next.Before(o.until):
 		return away
