@@ -83,7 +83,7 @@ func (h *holder) lagOf(inputs []rule.Input) time.Duration {
 // hadReturned notes the presence of an alert's series, and reports whether they had returned by a time. The store does
 // not say when a backlog arrived.
 func (h *holder) hadReturned(key string, now presence, by time.Time) bool {
-	if now == away {
+	if now >= quiet {
 		h.outage.returns.Delete(key)
 		return false
 	}
@@ -100,14 +100,34 @@ type pushedSeries struct {
 
 // pushedMetric has the series of one metric and selector.
 type pushedMetric struct {
-	keys map[string]bool // of their tags
-	// missing has those that are not present under each of their tags, and under the zero tag. The worst come first.
-	missing map[metric.Tag][]seriesPresence
+	keys    map[string]bool // of their tags
+	missing seriesIndex     // those that are not present, the worst first
+	back    seriesIndex
+}
+
+// seriesIndex has series under each of their tags, and under the zero tag.
+type seriesIndex map[metric.Tag][]seriesPresence
+
+// first returns the first series with all of these tags, or the zero value.
+func (index seriesIndex) first(required []metric.Tag) seriesPresence {
+	candidates := index[metric.Tag{}]
+	for _, tag := range required {
+		if len(index[tag]) < len(candidates) {
+			candidates = index[tag]
+		}
+	}
+	for _, s := range candidates {
+		if hasAll(s.tags, required) {
+			return s
+		}
+	}
+	return seriesPresence{}
 }
 
 type seriesPresence struct {
 	tags     metric.Tags
 	presence presence
+	isBack   bool // it shows that its client has returned
 }
 
 func (p *pushedSeries) addTags(tags metric.Tags) {
@@ -121,11 +141,14 @@ func (p *pushedSeries) addMetric(list []seriesPresence) {
 		return
 	}
 	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
-	m := pushedMetric{keys: map[string]bool{}, missing: map[metric.Tag][]seriesPresence{}}
+	m := pushedMetric{keys: map[string]bool{}, missing: seriesIndex{}, back: seriesIndex{}}
 	for _, s := range list {
 		p.addTags(s.tags)
 		for _, tag := range append(s.tags.All(), metric.Tag{}) {
 			m.keys[tag.Key] = true
+			if s.isBack {
+				m.back[tag] = append(m.back[tag], s)
+			}
 			if s.presence != present {
 				m.missing[tag] = append(m.missing[tag], s)
 			}
@@ -137,21 +160,19 @@ func (p *pushedSeries) addMetric(list []seriesPresence) {
 // presenceOf returns the worst presence of the series that feed an alert. As in sources.gapOf, a label that names some
 // series excludes the others.
 func (p *pushedSeries) presenceOf(labels map[string]string) presence {
-	worst := present
+	worst, isBack := present, false
 	for _, m := range p.metrics {
 		var required []metric.Tag
-		candidates := m.missing[metric.Tag{}]
 		for key, value := range labels {
 			if tag := (metric.Tag{Key: key, Value: value}); m.keys[key] && p.tags[tag] {
 				required = append(required, tag)
-				if len(m.missing[tag]) < len(candidates) {
-					candidates = m.missing[tag]
-				}
 			}
 		}
-		if i := slices.IndexFunc(candidates, func(s seriesPresence) bool { return hasAll(s.tags, required) }); i >= 0 {
-			worst = max(worst, candidates[i].presence)
-		}
+		worst = max(worst, m.missing.first(required).presence)
+		isBack = isBack || m.back.first(required).isBack
+	}
+	if worst == quiet && isBack { // A rare event must not mute its host.
+		return resumed
 	}
 	return worst
 }

@@ -21,6 +21,10 @@ const (
 	deliveryMax = time.Minute
 	// stepsMin is how many steps between samples show the schedule of a series.
 	stepsMin = 2
+	// stepsBusy is how many show that a series without a schedule will soon have another sample.
+	stepsBusy = 10
+	// slowHistoryMax bounds the search for the last sample of slow series, in a rule's range.
+	slowHistoryMax = 24 * time.Hour
 	// selectedMetricsMax bounds the metrics that are read for a selector without a name.
 	selectedMetricsMax = 100
 )
@@ -31,6 +35,7 @@ type presence uint8
 const (
 	present presence = iota // it owes no sample, or had ended before
 	resumed                 // it is back, but the range lacks the samples of the outage
+	quiet                   // it has not returned, but its samples are too rare to expect one
 	away
 )
 
@@ -40,6 +45,8 @@ type history struct {
 	last             time.Time
 	isStale          bool
 	steps            int
+	evenSteps        int           // those about as long as the one before
+	step             time.Duration // the last one
 	stepMin, stepMax time.Duration
 	resumedAt        time.Time // the first sample after those that were lost in the outage
 }
@@ -54,22 +61,31 @@ func (s *history) add(at time.Time, value float64, o outage) {
 			s.stepMin = step
 		}
 		s.stepMax = max(s.stepMax, step)
+		if (step - s.step).Abs() <= step/10 {
+			s.evenSteps++
+		}
+		s.step = step
 		s.steps++
 	}
 	s.last = at
 	s.isStale = metric.IsStale(value)
 }
 
-// hasEnded reports whether the series did not report just before the outage, or was marked stale.
-func (s *history) hasEnded(o outage) bool {
-	return s.isStale || (s.steps >= stepsMin && o.from.Sub(s.last) > s.stepMax+deliveryMax)
+// hasEnded reports whether the series did not report just before a time, or was marked stale.
+func (s *history) hasEnded(by time.Time) bool {
+	return s.isStale || (s.steps >= stepsMin && by.Sub(s.last) > s.stepMax+deliveryMax)
+}
+
+// isFrequent reports whether the series keeps to a schedule, or has many events.
+func (s *history) isFrequent() bool {
+	return s.steps >= stepsBusy || (s.steps >= stepsMin && 2*s.evenSteps >= s.steps-1)
 }
 
 // intervalIn returns the time after which the next sample is due, for a rule that reads a range of some length.
 func (s *history) intervalIn(length time.Duration) time.Duration {
 	switch {
 	case s.steps == 0: // There may be none, so it is missed only once the rule no longer sees this one.
-		return min(cmp.Or(length, historyLength), historyLength)
+		return cmp.Or(length, historyLength)
 	case s.steps < stepsMin:
 		return max(s.stepMin, deliveryMax)
 	}
@@ -79,9 +95,12 @@ func (s *history) intervalIn(length time.Duration) time.Duration {
 // presenceIn returns the presence of the series in a range that ends at a time.
 func (s *history) presenceIn(length time.Duration, end time.Time, o outage) presence {
 	next := s.last.Add(s.intervalIn(length))
-	switch {
-	case !next.After(end) && next.Before(o.until):
+	wasDue := next.Before(o.until) || (s.steps == 0 && s.last.Before(o.until))
+	switch isMissing := wasDue && !next.After(end); {
+	case isMissing && s.isFrequent():
 		return away
+	case isMissing:
+		return quiet
 	case end.Sub(s.resumedAt) < min(length, recoveryMax):
 		return resumed
 	}
@@ -101,19 +120,21 @@ func (h *holder) pushedSeriesOf(ctx context.Context, inputs []rule.Input) (*push
 		if err != nil {
 			return nil, err
 		}
-		end := h.at.Add(-in.Offset)
+		start, end := h.timesOf(in)
 		for _, name := range slices.DeleteFunc(names, func(name metric.Metric) bool { return recorded[name.String()] }) {
-			histories, err := h.histories(ctx, rawdata.Selector{Metric: name, Matchers: in.Tags}, end)
+			histories, err := h.histories(ctx, name, in)
 			if err != nil {
 				return nil, err
 			}
 			var list []seriesPresence
 			for _, s := range histories {
-				if _, isScraped := targets[target.IdentityOf(s.tags)]; isScraped || s.hasEnded(h.outage) {
+				if _, isScraped := targets[target.IdentityOf(s.tags)]; isScraped || s.hasEnded(start) {
 					pushed.addTags(s.tags)
-				} else {
-					list = append(list, seriesPresence{s.tags, s.presenceIn(in.Range, end, h.outage)})
+					continue
 				}
+				state := s.presenceIn(in.Range, end, h.outage)
+				isBack := state < quiet && (s.isFrequent() || s.last.After(h.outage.until))
+				list = append(list, seriesPresence{tags: s.tags, presence: state, isBack: isBack})
 			}
 			pushed.addMetric(list)
 		}
@@ -142,8 +163,13 @@ func (h *holder) metricsOf(ctx context.Context, in rule.Input) ([]metric.Metric,
 	return names, err
 }
 
-// histories reads the series of a selector around the start of the outage, and before end. They are indexed by key.
-func (h *holder) histories(ctx context.Context, selector rawdata.Selector, end time.Time) (map[string]*history, error) {
+// timesOf returns the times that an input read in the last evaluation before the outage, and reads in this one.
+func (h *holder) timesOf(in rule.Input) (start, end time.Time) {
+	return h.outage.from.Add(-h.group.QueryOffset - in.Offset), h.at.Add(-in.Offset)
+}
+
+// histories reads an input's series of one metric around both of these times. They are indexed by key.
+func (h *holder) histories(ctx context.Context, name metric.Metric, in rule.Input) (map[string]*history, error) {
 	all := map[string]*history{}
 	add := func(s *rawdata.Series) {
 		known := all[s.Series.Key()]
@@ -157,11 +183,15 @@ func (h *holder) histories(ctx context.Context, selector rawdata.Selector, end t
 			}
 		}
 	}
-	began := h.outage.from.Add(min(h.group.Interval, historyLength)).UnixMicro() // at the latest
-	for _, period := range [][2]int64{
-		{h.outage.from.Add(-historyLength).UnixMicro(), min(began, end.UnixMicro())},
+	start, end := h.timesOf(in)
+	recent := start.Add(-historyLength).UnixMicro()
+	began := start.Add(min(h.group.Interval, historyLength)).UnixMicro() // at the latest
+	for i, period := range [][2]int64{
+		{start.Add(-min(in.Range, slowHistoryMax)).UnixMicro(), recent - 1},
+		{recent, min(began, end.UnixMicro())},
 		{max(began+1, end.Add(-historyLength).UnixMicro()), end.UnixMicro()},
 	} {
+		selector := rawdata.Selector{Metric: name, Matchers: in.Tags, Newest: i == 0}
 		from, to := metric.Timestamp(period[0]), metric.Timestamp(period[1])
 		if from > to {
 			continue
@@ -170,7 +200,12 @@ func (h *holder) histories(ctx context.Context, selector rawdata.Selector, end t
 		if selector.Range, err = calendar.NewTimeRange(&from, &to); err != nil {
 			return nil, err
 		}
-		if err := inbound.Drain(ctx, h.config.Queries.Scan(inbound.ScanRequest{Selector: selector}), add); err != nil {
+		if selector.Newest {
+			err = h.selectSeries(ctx, []rawdata.Selector{selector}, func(_ int, s rawdata.Series) { add(&s) })
+		} else {
+			err = inbound.Drain(ctx, h.config.Queries.Scan(inbound.ScanRequest{Selector: selector}), add)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

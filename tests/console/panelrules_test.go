@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -17,6 +18,9 @@ const webDashboard = `{"title": "Web", "time": {"from": "now-6h", "to": "now"},
   "panels": [
     {"type": "timeseries", "title": "Traffic", "fieldConfig": {"defaults": {"unit": "Mbits"}},
       "targets": [{"expr": "sum by (host) (rate(out_total{host=~'$host'}[2m]))"}]},
+    {"type": "timeseries", "title": "Peaks", "targets": [{"expr": "reply{host=~'$host'}"}]},
+    {"type": "timeseries", "title": "Orders",
+      "targets": [{"expr": "sum by (host) (count_over_time(sold{host=~'$host'}[5m]))"}]},
     {"type": "stat", "title": "Volume",
       "targets": [{"expr": "sum(increase(out_total{host=~'$part'}[$__range]))", "instant": true}]}
   ]}`
@@ -30,7 +34,7 @@ func importedPanelRules(t *testing.T, u *user) {
 	ruleOf := func(panel, threshold, number string) string {
 		t.Helper()
 		u.visit("#/dashboards?name=Web")
-		u.await("document.querySelectorAll('.panel:not(.outdated) h2 a[href]').length === 2")
+		u.await("document.querySelector('.panel:not(.outdated) h2 a[href]') !== null")
 		u.click(panel)
 		u.click("Alert on this")
 		u.write("[name=threshold]", threshold)
@@ -42,6 +46,12 @@ func importedPanelRules(t *testing.T, u *user) {
 
 	u.wantFiring(ruleOf("Volume", "7k", "7000"), now, true)
 	u.see("For All of $part, the expression lists today's values.")
+
+	u.writeCounter("reply,host=web-1", now, 300, 0, 1)
+	u.ruleRequest(http.MethodPost, "/write", fmt.Sprint("reply,host=web-1 value=900 ", now.UnixNano()-1500e6))
+	u.wantFiring(ruleOf("Peaks", "500", "500"), now, true)
+	u.writeCounter("sold,host=web-1", now, 3000, 900, 10)
+	u.wantFiring(ruleOf("Orders", "-1", "-1"), now, true) // the total is 0
 
 	expression := ruleOf("Traffic", "500 kb/s", "0.5")
 	for _, later := range []string{"web_info,host=web-2", "out_total,host=web-2", "out_total,host=db"} {

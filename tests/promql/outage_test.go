@@ -212,3 +212,46 @@ func TestOutagesEndWaiting(t *testing.T) {
 	f(disruption{length: time.Minute, times: 12, reboots: true}, 9*time.Minute, 5*time.Minute)
 	f(disruption{length: 10 * time.Minute, times: 1, reboots: true}, 12*time.Minute+11*time.Second, 621*time.Second)
 }
+
+// TestOutageOfUnusualSenders has a slow job, a sender that is always late, and a host with a rare event.
+func TestOutageOfUnusualSenders(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 10 * time.Second
+		s := newSite(t, rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{
+			{Alert: "Slow", Expression: `last_over_time(job[620s])`},
+			{Alert: "NoJob", Expression: `absent_over_time(job[620s])`},
+			{Alert: "Latency", Expression: `avg by (host) (avg_over_time(app[20s]) or avg_over_time(rare[20s])) > 1`},
+		}}, rule.Group{File: "f", Name: "late", Interval: interval, QueryOffset: 2 * time.Minute, Rules: []rule.Rule{
+			{Alert: "Cloud", Expression: `last_over_time(cloud[30s])`},
+		}})
+		start := time.Now()
+		d := disruption{length: 50 * time.Second, times: 1, reboots: true}
+		fleet := senders.Fleet{Outages: d.outages(start.Add(20*time.Minute - interval))}
+		from, until := fleet.Outages[0].From, fleet.Outages[0].Until
+		slow := senders.Kind{Interval: 10 * time.Minute, Flush: interval}
+		late := senders.Kind{Interval: interval, Flush: interval, Latency: 110 * time.Second}
+		fleet.Hosts = []*senders.Host{
+			{Name: "job", Kind: slow, Joins: start, Backoff: 30 * time.Second},
+			{Name: "cloud", Kind: late, Joins: start, Backoff: 30 * time.Second},
+			{Name: "app", Kind: senders.Telegraf, Joins: start},
+		}
+		end := until.Add(3 * time.Minute)
+		s.queue = fleet.Samples(end)
+		s.valuesOf = func(sample senders.Sample) map[string]float64 {
+			values := map[string]float64{sample.Host.Name: 1}
+			if sample.At.After(until) && sample.At.Sub(until) < time.Minute {
+				values[sample.Host.Name] = 9
+			}
+			if sample.Host.Name == "app" && from.Sub(sample.At) == 3*time.Minute {
+				values["rare"] = 1
+			}
+			return values
+		}
+		s.runUntil(start.Add(15 * time.Minute))
+		d.run(s, fleet.Outages, end)
+		delete(s.mu.resolved, "Latency app")
+		s.wantPages(
+			map[string]time.Time{"Slow job": from, "Cloud cloud": from, "Latency app": until.Add(3 * interval)}, until)
+	})
+}

@@ -84,6 +84,7 @@ func isMonotonic(path []parser.Node) bool {
 			number, hasNumber := n.RHS.(*parser.NumberLiteral)
 			switch {
 			case n.Op == parser.LOR && len(parser.ExtractSelectors(n.RHS)) > 0: // unlike "or vector(0)"
+			case n.Op == parser.LAND:
 			case !hasNumber || n.ReturnBool:
 				return false
 			case (n.Op == parser.MUL || n.Op == parser.DIV) && number.Val > 0:
@@ -101,7 +102,8 @@ func isMonotonic(path []parser.Node) bool {
 				return false
 			}
 		case *parser.Call:
-			if n.Func.Name != "last_over_time" && !slices.Contains(allowed, n.Func.Name) {
+			isNeutral := n.Func.Name == "last_over_time" || n.Func.Name == "present_over_time"
+			if !isNeutral && !slices.Contains(allowed, n.Func.Name) {
 				return false
 			}
 		case *parser.UnaryExpr:

@@ -5,6 +5,7 @@ import { readCondition, writeCondition } from "../../../adapters/httpapi/console
 import { seeded } from "./random.mjs";
 
 const minute = 60_000;
+const join = " and on (a) (present_over_time(i[1h]) and on (b) present_over_time(k[1h]))";
 
 test("a condition is read as it was written, also after its group's interval has changed", (t) => {
   const { random, any } = seeded(t);
@@ -12,9 +13,11 @@ test("a condition is read as it was written, also after its group's interval has
     const kind = any("series", "events", "totals", "samples");
     const chart = { kind, unit: any("number", "ratio", "si:W", "suffix:req/s, °C"), step: any(1000, 15000) };
     let expr = any("x", "(a and b)", "max_over_time((x)[2m:15s])", "x # > 1\n",
-      'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))");
+      'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))",
+      `sum by (a) ((count_over_time(x[5m])${join}))`);
     if (kind === "samples") {
-      expr = any("x", "max", "job:x:max", 'x{a="}[2m]) or \\" > 1"}', "x {a='\"}'}", '{__name__="a.b"}');
+      expr = any("x", "max", "job:x:max", 'x{a="}[2m]) or \\" > 1"}', "x {a='\"}'}", '{__name__="a.b"}',
+        `(x${join}${join})`);
       const [reducer, range] = any(["", 0], ["avg", 5000], ["last", 90 * minute]);
       chart.samples = { hold: any(5, 11, 91) * minute, delay: any(1, 2, 2160) * minute, reducer, range };
     }
@@ -61,6 +64,8 @@ test("only a rule that late samples can mislead waits for them", () => {
   f(true, "sum(rate(x[1m]))", "<");
   f(true, "sum(rate(x[1m]))", ">", pending);
   f(false, "sum(rate(x[1m]))", "<", { queryOffset: minute });
+  f(true, "time() - x", ">");
+  f(true, "x - x offset 1m", "<", pending);
   f(true, "1 - rate(x[1m])", ">");
   f(true, "rate(x[1m]) / rate(y[1m])", ">");
   f(false, "min(min_over_time(x[10s]))", "<");

@@ -3,6 +3,7 @@
 // that was typed, and has what the editor cannot derive.
 
 import { units } from "../base/format.js";
+import { splitJoins, withJoins } from "../promql/joins.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { promDuration } from "../query/windows.js";
 import { lateness, lookback, offsetOf } from "./lateness.js";
@@ -16,14 +17,28 @@ import { lateness, lookback, offsetOf } from "./lateness.js";
 const matchersPattern = String.raw`\{(?:[^"'}]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')*\}`;
 export const selectorPattern = String.raw`[\w:]*\s*${matchersPattern}|[\w:]+`;
 
-/** eventTotal matches a sum or count of samples. It captures the grouping, the selector and the window. */
+/** eventTotal matches a sum or count of samples. It captures the grouping, function, selector and window. */
 export const eventTotal =
-  /^sum(\s*by\s*\([^()]*\)\s*|)\((?:sum|count)_over_time\(([\w:]*(?:\{(?:[^"}]|"(?:[^"\\]|\\.)*")*\})?)\[(\w+)\]\)\)$/s;
+  /^sum(\s*by\s*\([^()]*\)\s*|)\((sum|count)_over_time\(([\w:]*(?:\{(?:[^"}]|"(?:[^"\\]|\\.)*")*\})?)\[(\w+)\]\)\)$/s;
 
 /** @param {Comparison} comparison */
 function holdsAtZero({ operator, threshold }) {
   if (operator === "!=") return threshold !== 0;
   return threshold === 0 ? operator.endsWith("=") : operator.startsWith(threshold < 0 ? ">" : "<");
+}
+
+/**
+ * totalOf returns an eventTotal with an offset, and an expression for the groups that have recently had events.
+ * @param {string} expr
+ * @param {string} shift
+ */
+function totalOf(expr, shift) {
+  const { plain, joins } = splitJoins(expr);
+  const [, grouping, name, selector, window] = eventTotal.exec(plain) ?? [];
+  if (window === undefined) return undefined;
+  const sum = (/** @type {string} */ of, /** @type {string} */ range) =>
+    `sum${grouping}(${withJoins(`${of}_over_time(${selector}[${range}]${shift})`, joins)})`;
+  return { value: sum(name, window), groups: sum("count", promDuration(Math.max(units.d, 2 * parseDuration(window)))) };
 }
 
 /**
@@ -36,18 +51,14 @@ function holdsAtZero({ operator, threshold }) {
 function valuesOf({ step, kind, offset = 0 }, comparison, test, { interval, pendingFor }) {
   const { expr, operator } = comparison;
   const shift = offset > 0 ? ` offset ${promDuration(offset)}` : "";
-  const total = kind === "totals" && eventTotal.exec(expr);
-  if (total && holdsAtZero(comparison)) {
-    const [, grouping, selector, window] = total;
-    const seen = promDuration(Math.max(units.d, 2 * parseDuration(window)));
-    return `(${expr.slice(0, -2)}${shift})) or 0 * sum${grouping}(count_over_time(${selector}[${seen}]${shift})))`;
-  }
+  const total = kind === "totals" ? totalOf(expr, shift) : undefined;
+  if (total && holdsAtZero(comparison)) return `(${total.value} or 0 * ${total.groups})`;
   const resolution = Math.min(step, interval);
   const over = (/** @type {number} */ ms) => `[${promDuration(ms)}:${promDuration(resolution)}]${shift}`;
   if (pendingFor > 0) {
     // An evaluation between two events would have no value, and start the pending time over.
     if (kind === "events") return `last_over_time((${expr})${over(lookback)})`;
-    if (total) return `${expr.slice(0, -2)}${shift}))`;
+    if (total) return total.value;
     // A subquery of one step shifts any expression as a whole, also its time() and its own offsets.
     return offset > 0 ? `last_over_time((${expr})${over(resolution)})` : expr;
   }
@@ -64,6 +75,8 @@ function valuesOf({ step, kind, offset = 0 }, comparison, test, { interval, pend
  */
 function comparedOf(chart, comparison, test, timing) {
   if (chart.samples === undefined) return valuesOf(chart, comparison, test, timing);
+  const { plain, joins } = splitJoins(comparison.expr);
+  if (joins !== "") return withJoins(comparedOf(chart, { ...comparison, expr: plain }, test, timing), joins);
   const { hold, delay, reducer, range } = chart.samples;
   const { expr, operator } = comparison;
   const over = (/** @type {string} */ name, /** @type {number} */ ms) =>
@@ -106,10 +119,11 @@ export function writeCondition(chart, comparison, timing) {
 
 // The groups of each pattern add up to the chart's expression.
 const wrappers = [
-  /^\((.*?)(?: offset \w+)?(\)\)) or 0 \* sum.*\)$/s,
+  /^\((.*) or 0 \* sum.*\)$/s,
+  /^\((.*) offset \w+(\).*) or 0 \* sum.*\)$/s,
   /^last_over_time\(\(\((.*)\) [=!]= \S+\)\[\w+:\w+\](?: offset \w+)?\)$/s,
   /^\w+_over_time\(\((.*)\)\[\w+:\w+\](?: offset \w+)?\)$/s,
-  /^(.*) offset \w+(\)\))$/s,
+  /^(.*) offset \w+(\).*)$/s,
   /^(.*)$/s,
 ];
 const firstSelector = new RegExp(String.raw`^(?:\w+ without \(\) |\w*\()*(${selectorPattern})(?:\[(\w+)\])?`, "s");
@@ -132,7 +146,7 @@ export function readCondition(text, timing) {
   const whenSaved = samples && recent > delay ? { ...timing, interval: recent - delay } : timing;
   const shape = (/** @type {string} */ expr) => expr.replace(/\[\w+:\w+\]/g, "");
   const offset = parseDuration(shift);
-  const candidates = samples ? firstSelector.exec(values)?.slice(1, 2) ?? [] :
+  const candidates = samples ? [withJoins(firstSelector.exec(values)?.[1] ?? "", splitJoins(values).joins)] :
     wrappers.flatMap((wrapper) => wrapper.exec(values)?.slice(1).join("") ?? []);
   for (const expr of candidates) {
     /** @type {Watched} */

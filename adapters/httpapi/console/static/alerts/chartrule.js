@@ -3,6 +3,7 @@
 
 import { duration, milliseconds, units } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
+import { splitJoins, withJoins } from "../promql/joins.js";
 import { metricNames } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { selectorOf } from "../promql/selector.js";
@@ -53,7 +54,8 @@ export const ofOneSelector =
  */
 export async function watchedOf(chart) {
   const overRange = chart.promql.replace(rangeVariables, (variable) => fillVariables(variable, chart));
-  const promql = overRange.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
+  const joined = overRange.replace(/(\$\{?__)interval/g, "$1window"); // a rule has no partial windows
+  const promql = splitJoins(joined).plain;
   const query = await withSpacing({ ...chart, promql, span: spans[0], from: "", to: "", view: "", top: "" });
   const subquery = await withSpacing({ ...query, promql: `(${promql}\n)[$__interval:]` }); // has a spacing in any case
   if (subquery.spacing.failure !== undefined) throw subquery.spacing.failure;
@@ -61,7 +63,7 @@ export async function watchedOf(chart) {
   const window = query.window === "auto" ? automaticWindow(query, analysis) : query.window;
   const { regular } = query.spacing;
   const isEach = functionOf(query) === "series_each";
-  const source = isEach ? lastingValue(query, window) : expressionOf({ ...query, window });
+  const source = isEach ? lastingValue(query, window) : expressionOf({ ...query, promql: joined, window });
   const expr = fillVariables(source, query, { step: widthOf(window) });
   const total = addsOverTime(query, analysis) ? widthOf(window) : 0;
   const hasGaps = !regular && source.includes("__window") && widthOf(window) < totalWidth;
@@ -72,13 +74,14 @@ export async function watchedOf(chart) {
     total,
     warnings: warningsAbout(chart, widthOf(window)),
   };
-  const [, reducer = "", selector, range] = ofOneSelector.exec(expr.trim()) ?? [];
+  const { plain, joins } = splitJoins(expr);
+  const [, reducer = "", selector, range] = ofOneSelector.exec(plain.trim()) ?? [];
   const isLatest = analysis?.type === "vector" && reducer === "";
   if (selector !== undefined && (isEach || isLatest)) {
     const samples = { ...await arrivalsOf(subquery), reducer, range: parseDuration(range) };
-    return { ...common, expr: selector, kind: "samples", samples };
+    return { ...common, expr: withJoins(selector, joins), kind: "samples", samples };
   }
-  return { ...common, expr, kind: await addsEvents(expr) ? "totals" : otherKind };
+  return { ...common, expr, kind: await addsEvents(plain) ? "totals" : otherKind };
 }
 
 /**

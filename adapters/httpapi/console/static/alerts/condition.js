@@ -6,6 +6,7 @@ import { duration } from "../base/format.js";
 import { notationOf, parseQuantity, writeQuantity } from "../base/quantity.js";
 import { unitOfExpression } from "../base/unit.js";
 import { analyze } from "../promql/analysis.js";
+import { splitJoins } from "../promql/joins.js";
 import { skeleton } from "../promql/lexer.js";
 import { promptFor, scaleOf } from "../promql/percentage.js";
 import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
@@ -78,7 +79,8 @@ export class Condition {
    */
   async apply(readRule, schedule) {
     const typed = readRule().expr;
-    const analysis = typed !== "" && "alert" in readRule() ? await analyze(typed) : undefined;
+    const values = this.chartOf(typed) ? splitJoins(typed).plain : typed; // a join is no condition
+    const analysis = typed !== "" && "alert" in readRule() ? await analyze(values) : undefined;
     const rule = readRule();
     if (rule.expr !== typed) return this.apply(readRule, schedule);
     this.root.hidden = !("alert" in rule);
@@ -182,7 +184,7 @@ export class Condition {
    */
   adviceOn(expr, { filters }) {
     if (this.chart === undefined || filters) return "Without a threshold, each series fires whenever it has a value.";
-    if (this.chart.kind === "totals" && !(this.chartOf(expr) && eventTotal.test(expr))) {
+    if (this.chart.kind === "totals" && !(this.chartOf(expr) && eventTotal.test(splitJoins(expr).plain))) {
       return "Unlike the chart's expression, this one does not become 0 when the events stop.";
     }
     if (this.chart.samples !== undefined) {

@@ -2,7 +2,7 @@
 // Decides how a rule copes with samples that arrive after their timestamps.
 
 import { duration, units } from "../base/format.js";
-import { metricNames, significant, tokenize } from "../promql/lexer.js";
+import { metricNames, significant, skeleton, tokenize } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 
 /**
@@ -33,6 +33,7 @@ export function offsetOf({ samples }, comparison, { interval, pendingFor, queryO
   const isDated = samples ? samples.delay > lateness : ranges.length > 0 && Math.min(...ranges) >= units.d;
   const isUp = ranges.length === 0 && metricNames(expr).includes("up");
   if (isDated || isUp || queryOffset >= lateness) return 0;
+  if (dependsOnAge(comparison)) return lateness;
   if (pendingFor > 0) {
     const readsLatest = samples ? samples.reducer !== "avg" || samples.range < lookback : ranges.length === 0;
     // The latest sample may be a peak, and stays the latest until the next batch.
@@ -41,6 +42,16 @@ export function offsetOf({ samples }, comparison, { interval, pendingFor, queryO
   if (samples && monotonic[operator[0]]) return 0; // its range allows for the delay
   // From this interval on, the rule reads each step again once it is complete.
   return interval >= lateness && (ranges.length === 0 || isMonotonic(comparison)) ? 0 : lateness;
+}
+
+/**
+ * dependsOnAge reports whether a value changes while its latest sample gets older. A minute does not matter to an age
+ * of hours, such as that of a backup.
+ * @param {Comparison} comparison
+ */
+function dependsOnAge({ expr, threshold }) {
+  const words = skeleton(expr);
+  return /\boffset\b/i.test(words) || (/\btime \(/.test(words) && Math.abs(threshold) * units.s < units.h);
 }
 
 /**
@@ -86,7 +97,10 @@ export function latenessWarning(expr, { range = Infinity }, queryOffset) {
   const tokens = significant(tokenize(expr));
   const offsets = tokens.flatMap(({ kind, text }, i) =>
     (kind === "keyword" && /^offset$/i.test(text) ? parseDuration(tokens[i + 1]?.text) : []));
-  const waits = [0, ...offsets].some((offset) => offset + queryOffset >= lateness);
+  const shifted = offsets.filter((offset) => offset + queryOffset >= lateness).length;
+  const hasSubquery = tokens.some(({ text }) => text === ":"); // whose offset shifts all ranges in it
+  const needed = hasSubquery ? 1 : Math.max(1, rangesIn(expr).filter((length) => length < 2 * lateness).length);
+  const waits = queryOffset >= lateness || shifted >= needed;
   if (waits || range * units.s >= 2 * lateness || metricNames(expr).join() === "up") return "";
   return `A range of ${duration(range * units.s)} is too short for samples that arrive up to a minute late, as those ` +
     'of agents do. Write "offset 1m" after it, or make it longer.';

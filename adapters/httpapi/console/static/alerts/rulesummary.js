@@ -3,6 +3,7 @@
 
 import { writeQuantity } from "../base/quantity.js";
 import { isImported } from "../base/unit.js";
+import { splitJoins } from "../promql/joins.js";
 import { metricNames, skeleton } from "../promql/lexer.js";
 
 /**
@@ -36,7 +37,7 @@ const values = {
  * @returns {Summary}
  */
 export function summaryOf({ expr, operator, threshold }, unit) {
-  const metrics = metricNames(expr);
+  const metrics = metricNames(splitJoins(expr).plain);
   const isDerived = /\b(bool|count|time)\b/.test(skeleton(expr)); // "probe_success is 1" must not count failures
   const subject = metrics.length === 1 && !isDerived ? metrics[0] : "The value";
   const limit = isImported(unit) ? threshold : writeQuantity(threshold, unit); // on the scale of the value

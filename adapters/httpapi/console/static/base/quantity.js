@@ -78,6 +78,7 @@ const quantity = /^([+-]?(?:(?:[1-9]\d{0,2}(?:,\d{3})+|\d+)(?:\.\d*)?|\.\d+)(?:e
 export function parseQuantity(text, unit) {
   const { symbol, factors } = notationOf(unit);
   const [, digits = "NaN", suffix = ""] = quantity.exec(text.trim()) ?? [];
+  if (digits.includes(",") && suffix === "" && symbol !== "") return NaN; // not from a chart, so maybe a decimal comma
   const sizeOf = (name = "") => factors[name] ?? factors[symbol.endsWith("/s") ? name.replace(/\/s$/, "") : name];
   const [, prefix, rest] = /^(\S) (.+)$/.exec(suffix) ?? []; // as in 20k req/s
   const factor = sizeOf(suffix) ?? decimal[prefix] * sizeOf(rest);

@@ -2,6 +2,7 @@
 // A query that leaves its dashboard, for Explore or a rule, no longer follows the variables. So All, which is a list of
 // today's values, becomes PromQL that selects whatever the variable offers at the time.
 
+import { enclosing } from "../promql/joins.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { quoteLabel } from "../promql/selector.js";
 import { queries, together } from "../query/query.js";
@@ -137,20 +138,4 @@ function operandOf({ first, last }, tokens) {
   const close = tokens[enclosing(tokens, last, 1)];
   const keepsSeries = call?.kind === "function" && call.text !== "absent_over_time";
   return keepsSeries && close ? { first: call, last: close } : undefined;
-}
-
-/**
- * enclosing returns the index of the parenthesis that encloses a token, before or after it.
- * @param {Token[]} tokens
- * @param {number} from
- * @param {-1 | 1} direction
- */
-function enclosing(tokens, from, direction) {
-  let depth = 0;
-  for (let i = from; i >= 0 && i < tokens.length; i += direction) {
-    if (tokens[i].text === "(") depth += direction;
-    if (tokens[i].text === ")") depth -= direction;
-    if (depth < 0) return i;
-  }
-  return -1;
 }
