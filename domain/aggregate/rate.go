@@ -17,8 +17,8 @@ const (
 	graceMax   = 70 * time.Second
 	// recentMax is how long a series counts as new. A silent one may have been replaced by it, so none gets a grace.
 	recentMax = 4 * time.Minute
-	// lookbackMin is the Hold.Lookback of the first round, which covers the reach of hourly series.
-	lookbackMin = 2 * time.Hour
+	// lookbackFloor is the Hold.Lookback of the first round, which covers the reach of hourly series.
+	lookbackFloor = 2 * time.Hour
 )
 
 // warningNoLookback explains a rate whose second round has exceeded a limit.

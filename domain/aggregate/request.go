@@ -47,7 +47,7 @@ func (req *Request) samplesQuery() Query {
 	}
 	q := req.Query.withDetail(detail)
 	if q.HasTimeline() {
-		q.hold = Hold{Now: req.Now, Lookback: lookbackMin.Microseconds()}
+		q.hold = Hold{Now: req.Now, Lookback: lookbackFloor.Microseconds()}
 	}
 	return q
 }
