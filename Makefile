@@ -161,6 +161,13 @@ test-slow:
 test-levels: # the storage contract at every format level
 	$(SHORT) ./adapters/storage/duckdb -run '^TestContractAtEachLevel$$' -levels
 
+# The tests of real nodes whose operations or faults are random. .ci/run has them with the default seed.
+RANDOM_OF_NODES = TestDamage TestForget TestKill TestKillWhileStarting TestMonitoringUnderRandomFaults TestRandomSQL \
+	TestRoutingUnderFaults TestRulesSurviveFailover TestScrapesWhileNodes.* TestArchive
+.PHONY: test-random
+test-random:
+	$(TEST) -p 1 -parallel 4 -timeout 30m -run $(call any_of,$(RANDOM_OF_NODES)) ./tests/e2e ./tests/cluster
+
 .PHONY: test-sim
 test-sim: # further seeds of the simulation
 	$(TEST) -count=1 -timeout 10m ./tests/sim -first=$$(($(SEED) + 200)) -seeds=1800

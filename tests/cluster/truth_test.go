@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const truthQueries = 60 // of each kind, in each place of the samples
@@ -30,9 +31,12 @@ type truth struct {
 	t        *testing.T
 	fleet    *fleet.Fleet
 	zone     *time.Location
+	ahead    time.Duration // of the nodes' clocks
 	counters []*counterSignal
 	devices  []*deviceSignal
 }
+
+func (w *truth) now() time.Time { return time.Now().Add(w.ahead) }
 
 // TestAggregatesAgreeWithSignals samples signals whose speed and integral are known, in random ways. Rates and
 // time-weighted values must be those of the signals, wherever the samples are stored.
@@ -60,17 +64,23 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 
 func startTruth(t *testing.T, workers int, store *s3test.Server) *truth {
 	t.Helper()
-	seed := cmp.Or(*seedFlag, uint64(1+workers))
+	seed := cmp.Or(*seedFlag, testseed.Get()+uint64(workers))
 	t.Logf("-seed %d", seed)
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	must(t, os.WriteFile(tokens, []byte("admin admin "+node.Token+"\n"+`web read{app="web"} `+partToken+"\n"), 0o600))
-	environment := []string{"TOKENS_FILE=" + tokens, "RAFTMETRICS_TEST_SEAL_BYTES=1024"}
+	ahead := max(0, time.Until(signalsBegin.AddDate(0, 1, 0))) // so that the signals are old enough for the archive
+	environment := []string{
+		"TOKENS_FILE=" + tokens, "RAFTMETRICS_TEST_SEAL_BYTES=1024", nodetest.ClockAt(t, time.Now().Add(ahead)),
+	}
 	for name, value := range store.Env() {
 		environment = append(environment, name+"="+value)
 	}
 	zone, err := time.LoadLocation("Europe/Rome")
 	must(t, err)
-	w := &truth{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, fleet: prepare(t, workers, environment...), zone: zone}
+	w := &truth{
+		Rand: rand.New(rand.NewPCG(seed, 0)), t: t, fleet: prepare(t, workers, environment...),
+		zone: zone, ahead: ahead,
+	}
 	must(t, w.fleet.Start(t.Context()))
 	var lines []string
 	for i := range 8 {
@@ -116,7 +126,7 @@ func (w *truth) seal() {
 func (w *truth) archive(url string, before time.Time) {
 	w.t.Helper()
 	w.send(http.MethodPut, "/cluster/archive",
-		fmt.Sprintf(`{"url":%q,"after":"1d","keep_local":"%dd"}`, url, time.Since(before)/day))
+		fmt.Sprintf(`{"url":%q,"after":"1d","keep_local":"%dd"}`, url, w.now().Sub(before)/day))
 	must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) error {
 		if dropped := droppedBefore(ctx, w.fleet.Nodes[0]); dropped.Before(before) {
 			return fmt.Errorf("days are dropped before %v, want %v", dropped, before)

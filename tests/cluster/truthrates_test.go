@@ -60,7 +60,7 @@ func (w *truth) compareLateSenders() {
 		name         string
 		delay, batch int // in seconds
 	}{{"delayed", 20, interval}, {"batched", 0, 60}} {
-		now := time.Now().UTC().Truncate(time.Second)
+		now := w.now().UTC().Truncate(time.Second)
 		var lines []string
 		for host := range hosts {
 			for age := senders.delay + w.IntN(senders.batch); age < 600; age += interval {
