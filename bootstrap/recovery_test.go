@@ -33,6 +33,7 @@ func TestSingleNodeRecoversWithoutItsLog(t *testing.T) {
 		},
 	} {
 		t.Run(how, func(t *testing.T) {
+			t.Parallel()
 			environment := map[string]string{"DATA_DIR": t.TempDir(), "SHARDS": "2"}
 			write := func(n *Node, metric int) {
 				t.Helper()

@@ -172,7 +172,7 @@ func TestRetentionThatIsNotInForceIsNamed(t *testing.T) {
 		}
 		b.retain("30d")
 		err := fleet.Await(t.Context(), time.Minute, func(context.Context) error {
-			health := b.send(http.MethodGet, "/health", "")
+			health := b.send(http.MethodGet, "/health", "") //nolint:contextcheck // it has the same context
 			for _, want := range []string{`"healthy"`, "retention_ignored", "RETENTION=1y", "0,orders=30d"} {
 				if !strings.Contains(health, want) {
 					return fmt.Errorf("%s lacks %s", health, want)

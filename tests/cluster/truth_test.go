@@ -44,10 +44,10 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 	t.Parallel()
 	for _, workers := range []int{0, 2} {
 		t.Run(fmt.Sprint("nodes=", workers+1), func(t *testing.T) {
+			t.Parallel()
 			if workers > 0 {
 				nodetest.Long(t)
 			}
-			t.Parallel()
 			store := s3test.Start(t)
 			w := startTruth(t, workers, store)
 			w.compareLateSenders()

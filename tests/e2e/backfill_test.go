@@ -23,7 +23,10 @@ func TestRepeatedBackfills(t *testing.T) {
 	t.Parallel()
 	first := testseed.Get()
 	for seed := first; seed < first+*backfillSeeds; seed++ {
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { repeatBackfills(t, rand.New(rand.NewPCG(seed, 0))) })
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			repeatBackfills(t, rand.New(rand.NewPCG(seed, 0)))
+		})
 	}
 }
 

@@ -110,6 +110,7 @@ func TestContract(t *testing.T) {
 
 // TestContractAtEachLevel covers all levels, since a cluster may stay at any of them.
 func TestContractAtEachLevel(t *testing.T) {
+	t.Parallel()
 	if !*allLevels {
 		t.Skip("needs -levels: run make test-levels")
 	}

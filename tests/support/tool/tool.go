@@ -37,7 +37,7 @@ func NeedLinux(tb testing.TB, purpose string) {
 // PublicTempDir returns a temporary directory that all users can enter. It is in /tmp, because TMPDIR may be private.
 func PublicTempDir(tb testing.TB) string {
 	tb.Helper()
-	dir, err := os.MkdirTemp("/tmp", "raftmetrics-test-")
+	dir, err := os.MkdirTemp("/tmp", "raftmetrics-test-") //nolint:usetesting // TempDir is in TMPDIR
 	if err != nil {
 		tb.Fatal(err)
 	}
