@@ -106,6 +106,24 @@ func ticking(t *testing.T, host string, first, last, interval int64) trace {
 	return one
 }
 
+func TestRateOfFirstBurstIgnoresLaterOnes(t *testing.T) {
+	f := func(laterValue float64, other trace) {
+		t.Helper()
+		resumed := ticking(t, "a", 3600, 4200, 10)
+		resumed.times = append(resumed.times, 49*hour)
+		resumed.values = append(resumed.values, laterValue)
+		req := aggregate.Request{
+			Query:        mustQuery(t, aggregate.QuerySpec{Range: mustRange(t, 0, metric.Timestamp(24*hour))}),
+			Aggregations: []aggregate.Aggregation{aggregate.Rate}, Now: metric.Timestamp(100 * hour),
+		}
+		if got := numbers(t, req, resumed, other); got != "2" {
+			t.Errorf("the rate is %s, want 2", got)
+		}
+	}
+	f(0, ticking(t, "b", 3600, 4200, 10))
+	f(48*3600, ticking(t, "b", 3600, 50*3600, 600)) // The first has kept counting while it was offline.
+}
+
 func TestRateOfLateSeries(t *testing.T) {
 	f := func(from int64, want string, all ...trace) {
 		t.Helper()

@@ -53,7 +53,12 @@ func (f *rateFold) end(e *Edge) {
 	if e.IsEmpty {
 		return
 	}
-	if e.Continues {
+	switch {
+	case !e.Continues:
+	case q.window.IsZero() && f.isFirstBurst(e):
+		// The range can still shrink to the burst, so only the gateway knows how much of the next step counts.
+		t.addTail(Tail{At: e.Last.At, Reach: q.hold.Now, Value: stepBetween(e.Last, e.Next).speed()})
+	default:
 		f.addStepOut(e)
 		e.Steps.add(stepBetween(e.Last, e.Next))
 		e.Last = e.Next
@@ -69,6 +74,12 @@ func (f *rateFold) end(e *Edge) {
 	if !e.Continues {
 		f.keepTail(e.tail())
 	}
+}
+
+// isFirstBurst reports whether the counter has both begun and fallen silent within the range.
+func (f *rateFold) isFirstBurst(e *Edge) bool {
+	span := f.timeline.b.query.span
+	return e.First.At >= span.From() && e.Steps.Last.Micros > 0 && e.Last.At+e.Steps.Last.reach() < span.To()
 }
 
 // isNew reports whether the counter has just begun.

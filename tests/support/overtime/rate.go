@@ -16,9 +16,15 @@ type Rate struct {
 func (q Query) Rate(group []Series, w Window) Rate {
 	counters, hasWindows := q.counters(group), w != Window{}
 	var all, inside []Series // inside has only the samples in the range, and the one before them
+	var bounding []Series    // the samples to which the range shrinks
 	for _, c := range counters {
 		all = append(all, c.samples)
 		upTo := slices.DeleteFunc(slices.Clone(c.samples), func(p Point) bool { return p.At > q.To })
+		if !hasWindows && q.isFirstBurst(upTo) {
+			bounding = append(bounding, upTo)
+		} else {
+			bounding = append(bounding, c.samples)
+		}
 		if first := slices.IndexFunc(upTo, func(p Point) bool { return p.At >= q.From }); first >= 0 {
 			inside = append(inside, upTo[max(0, first-1):])
 		}
@@ -26,7 +32,7 @@ func (q Query) Rate(group []Series, w Window) Rate {
 	if len(inside) == 0 {
 		return Rate{}
 	}
-	first, last := extentOf(all)
+	first, last := extentOf(bounding)
 	part := q.extend(counters, Window{Start: first, End: last}, hasWindows)
 	if !hasWindows && (len(counters) == 1 || part.Start == part.End) {
 		return sumOfSlopes(inside)
@@ -54,6 +60,16 @@ func (q Query) Rate(group []Series, w Window) Rate {
 	}
 	magnitude := spread.largest + largestOf(all)*second/float64(micros)
 	return Rate{Value: spread.over(micros) + sudden.over(suddenMicros), Magnitude: magnitude, Known: true}
+}
+
+// isFirstBurst reports whether samples begin in the range, and end more than one and a half steps before it does.
+func (q Query) isFirstBurst(s Series) bool {
+	steps := stepsOf(s)
+	if len(steps) == 0 || s[0].At < q.From {
+		return false
+	}
+	last := steps[len(steps)-1]
+	return q.To-last.end > (last.end-last.start)*3/2
 }
 
 // counter is a series with only the samples that count for a rate.
