@@ -68,7 +68,8 @@ func startTruth(t *testing.T, workers int, store *s3test.Server) *truth {
 	t.Logf("-seed %d", seed)
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	must(t, os.WriteFile(tokens, []byte("admin admin "+node.Token+"\n"+`web read{app="web"} `+partToken+"\n"), 0o600))
-	ahead := max(0, time.Until(signalsBegin.AddDate(0, 1, 0))) // so that the signals are old enough for the archive
+	// The archive needs old signals, and a clock that does not look unset.
+	ahead := max(0, time.Until(signalsBegin.AddDate(1, 0, 0)))
 	environment := []string{
 		"TOKENS_FILE=" + tokens, "RAFTMETRICS_TEST_SEAL_BYTES=1024", nodetest.ClockAt(t, time.Now().Add(ahead)),
 	}

@@ -28,7 +28,7 @@ import (
 type site struct {
 	t       *testing.T
 	folder  string
-	clock   string // the environment variable that sets it
+	ahead   time.Duration // of the nodes' clocks
 	today   archive.Day
 	process *node.Process
 	client  *node.Client
@@ -40,19 +40,21 @@ const siteTestMax = 10 * time.Minute
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	now := time.Now()
-	if midnight := now.Add(siteTestMax).Truncate(24 * time.Hour); midnight.After(now) {
-		now = midnight.Add(time.Second)
+	s := &site{t: t, folder: t.TempDir()}
+	if time.Until(time.Now().Truncate(24*time.Hour).Add(24*time.Hour)) < siteTestMax {
+		s.ahead = siteTestMax
 	}
-	s := &site{
-		t: t, folder: t.TempDir(),
-		clock: nodetest.ClockAt(t, now), today: archive.DayOf(metric.Timestamp(now.UnixMicro())),
-	}
+	s.today = archive.DayOf(metric.Timestamp(s.now().UnixMicro()))
 	s.check(os.Mkdir(s.path("store"), 0o700))
 	s.check(os.Mkdir(s.path("new"), 0o700))
 	s.start("data")
 	return s
 }
+
+func (s *site) now() time.Time { return time.Now().Add(s.ahead) }
+
+// clock returns the environment variable that sets a node's clock.
+func (s *site) clock() string { return nodetest.ClockAt(s.t, s.now()) }
 
 func (s *site) check(err error) {
 	s.t.Helper()
@@ -65,7 +67,7 @@ func (s *site) path(name string) string { return filepath.Join(s.folder, name) }
 
 // start returns once the node knows the cluster time.
 func (s *site) start(directory string, environment ...string) {
-	s.process = start(s.t, s.path(directory), append(environment, s.clock, "SHARDS=2", "DUCKDB_THREADS=1")...)
+	s.process = start(s.t, s.path(directory), append(environment, s.clock(), "SHARDS=2", "DUCKDB_THREADS=1")...)
 	s.client = connect(s.t, s.process)
 	s.check(fleet.Await(s.t.Context(), time.Minute, func(ctx context.Context) error {
 		r, err := s.client.Do(ctx, http.MethodGet, "/cluster/retention/confirm", "")

@@ -29,6 +29,7 @@ func TestNewestBackupIsNoGuess(t *testing.T) {
 	s.wantOutput(0, "backup restore store --data-dir restored", "a.tar: 2 shards with 24 samples")
 
 	s.check(os.WriteFile(s.path("store/cut.tar"), nil, 0o600))
+	s.check(os.Chtimes(s.path("store/cut.tar"), s.now(), s.now()))
 	s.wantOutput(1, "backup verify store", "cut.tar may be the newest")
 	s.run(0, "backup create --incremental store", "")
 	s.wantOutput(0, "backup verify store", ".json: 2 shards with 24 samples")
@@ -57,7 +58,7 @@ func TestRestorePastDamage(t *testing.T) {
 			s.check(err)
 			want -= lost
 		}
-		s.client = connect(t, start(t, s.path(directory), s.clock))
+		s.client = connect(t, start(t, s.path(directory), s.clock()))
 		if got := s.count("m"); got != strconv.Itoa(want) || want == 2400 || want == 0 {
 			t.Errorf("%s samples, want %d and a partial loss: %s", got, want, out)
 		}

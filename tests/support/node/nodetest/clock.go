@@ -21,7 +21,7 @@ var HasSettableClock = sync.OnceValue(func() bool {
 // A -binary without a settable clock ignores it. If that clock is earlier than at, the test is skipped.
 func ClockAt(t *testing.T, at time.Time) (variable string) {
 	t.Helper()
-	offset := time.Until(at)
+	offset := time.Until(at).Round(time.Second)
 	if offset > 0 && !HasSettableClock() {
 		t.Skipf("before %s, -binary needs the build tag clockoffset", at.UTC().Format(time.RFC3339))
 	}
