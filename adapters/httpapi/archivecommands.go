@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/params"
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"

@@ -73,8 +73,20 @@ func FromForm(form url.Values) (p Params) {
 
 // Parse reads the query string. It returns an error for parameters that are not in known. If TagPrefix is in it,
 // the parameters that select by tags are known too.
-func Parse(r *http.Request, known ...string) (Params, error) {
-	rest := r.URL.RawQuery
+func Parse(r *http.Request, known ...string) (Params, error) { return parse(r.URL.RawQuery, known) }
+
+// ParseTimed is like Parse for a query string with times. They are relative to now, and in the zone of the parameter
+// timezone.
+func ParseTimed(query string, now time.Time, known ...string) (Params, error) {
+	p, err := parse(query, known)
+	p.Now = now
+	if name, given := p.Get("timezone"); given && err == nil {
+		p.Zone, err = Zone("timezone", name)
+	}
+	return p, err
+}
+
+func parse(rest string, known []string) (Params, error) {
 	if rest == "" {
 		return Params{}, nil
 	}
