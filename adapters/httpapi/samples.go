@@ -122,7 +122,7 @@ func samplesRequest(p params.Params) (req inbound.SamplesRequest, err error) {
 		return req, err
 	}
 	spec := aggregate.QuerySpec{}
-	if err := parseSpec(p, &spec); err != nil {
+	if err := p.ParseSpec(&spec); err != nil {
 		return req, err
 	}
 	selector.Matchers, selector.Range = spec.Matchers, spec.Range

@@ -45,7 +45,7 @@ func (p Params) AggregateRequests(names []string) ([]inbound.AggregateRequest, e
 
 // aggregateRequest builds the request for the metric in spec, and fills in the rest of spec.
 func aggregateRequest(p Params, spec *aggregate.QuerySpec) (req inbound.AggregateRequest, err error) {
-	if err := parseSpec(p, spec); err != nil {
+	if err := p.ParseSpec(spec); err != nil {
 		return req, err
 	}
 	if req.Query, err = aggregate.NewQuery(*spec); err != nil {
@@ -122,8 +122,8 @@ func parseGroupSelection(p Params, req *inbound.AggregateRequest) (err error) {
 	return nil
 }
 
-// parseSpec parses the parameters that apply to all metrics of the request.
-func parseSpec(p Params, spec *aggregate.QuerySpec) (err error) {
+// ParseSpec parses the parameters that apply to all metrics of the request.
+func (p Params) ParseSpec(spec *aggregate.QuerySpec) (err error) {
 	if spec.Matchers, err = p.Matchers(); err != nil {
 		return err
 	}
