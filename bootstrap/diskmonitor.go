@@ -15,9 +15,9 @@ func (m *member) buildDiskMonitor() {
 	}
 }
 
-// DiskFailed implements route.Disks by the tracker, which is built after the replicas and routes that need this.
+// DiskFailed implements route.Disks by the tracker, which is built after the routes that need this.
 func (m *member) DiskFailed(id cluster.NodeID) bool {
-	return m.owners.DiskState(id) == ownership.DiskFailed
+	return m.owners.DiskState(id) == ownership.DiskFailed || m.owners.IsFlushBlocked(id)
 }
 
 // NeedsSlowDisk implements route.Disks.

@@ -58,6 +58,7 @@ type member struct {
 	replication                       *multiraft.Node
 	maintainer                        *compaction.Maintainer
 	flushFailures, compactionFailures health.Failures
+	flushes                           health.Flushes
 
 	diskMonitor *health.DiskMonitor // built in diskmonitor.go
 	outbox      *outboxfiles.Store  // opened in sending.go

@@ -68,7 +68,7 @@ func (m *member) showMonitoring() {
 
 // runOwnership exchanges the status of monitoring with the other nodes until ctx ends.
 func (m *member) runOwnership(ctx context.Context) error {
-	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor, m.replicas})
+	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor, m.flushes, m.replicas})
 }
 
 // localStatus implements owners.Local.
@@ -76,6 +76,7 @@ type localStatus struct {
 	node    *Node
 	monitor *monitor
 	disk    *health.DiskMonitor
+	flushes health.Flushes
 	damage  health.Damage
 }
 
@@ -88,6 +89,7 @@ func (l localStatus) Status() ownership.Status {
 		FormatLevel:    meta.FormatLevel(),
 		Disk:           l.disk.Status(),
 		DiskFull:       n.disk.IsFull(),
+		Flush:          l.flushes.State(),
 		RoutingFailure: l.monitor.routing.Failure(),
 		Settings: map[string]string{
 			monitoring.OptionPrometheus: n.setupDigest(),

@@ -16,7 +16,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/compaction"
+	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -40,15 +42,19 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	bridge.stream = m.transport
 	fetcher := stream.NewSnapshotFetcher(dialFor(m.peers, link.Snapshot))
 	single := n.config.Role() == cluster.Embedded
+	m.flushes = health.Flushes{
+		Failures: &m.flushFailures, Storage: m.storage.shards, MemtableBytesMax: m.storage.memtableBytesMax,
+	}
 	m.replicas, err = replicas.New(replicas.Config{
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{},
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
 			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
 			DiskShort:        n.disk.IsShort,
+			OutOfMemory:      m.flushes.IsOutOfMemory,
 			DiskFailed: func(id multiraft.GroupID, replica uint64) bool {
 				node, _ := bridge.locate(id, replica)
-				return m.DiskFailed(node)
+				return m.owners.DiskState(node) == ownership.DiskFailed
 			},
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
@@ -85,7 +91,12 @@ func (m *member) IsCorrupt(node cluster.NodeID, id shard.ID) bool {
 func (m *member) Shortage(isFull bool) cluster.Shortage { return m.owners.Shortage(isFull) }
 
 // FlushFails implements ingest.Space.
-func (m *member) FlushFails() bool { return m.flushFailures.Describe(m.replication) != "" }
+func (m *member) FlushFails() bool { return m.flushes.State() != ownership.FlushWorking }
+
+// FlushShortage implements ingest.Space.
+func (m *member) FlushShortage(state ownership.FlushState) cluster.Shortage {
+	return m.owners.FlushShortage(state, m.flushes.State())
+}
 
 func dialFor(peers *rpc.Peers, purpose link.Purpose) func(context.Context, cluster.NodeID) (net.Conn, error) {
 	return func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {

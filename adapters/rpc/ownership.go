@@ -58,7 +58,7 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
 		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure, InFlight: r.InFlight,
 		FailingIntegrations: uint32(r.FailingIntegrations), RouterFailover: r.RouterFailover, Storing: r.Storing,
-		Problems: r.Problems, Version: r.Version,
+		Problems: r.Problems, Version: r.Version, FlushState: uint32(r.Flush),
 	}
 	for _, ids := range r.Inventory.IDs {
 		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
@@ -95,6 +95,7 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.InFlight = m.GetInFlight()
 	r.Problems = m.GetProblems()
 	r.Version = m.GetVersion()
+	r.Flush = ownership.FlushState(m.GetFlushState())
 	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
 		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
 	}

@@ -23,6 +23,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
 			Disk:     ownership.Disk{State: ownership.DiskFailed, Peak: 1 << 40}, FormatLevel: 5,
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
+			Flush:          ownership.FlushBlocked,
 			Jobs:           []string{"job"},
 			RoutingFailure: "a receiver fails",
 			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},

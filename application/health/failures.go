@@ -35,6 +35,12 @@ func (f *Failures) note(ctx context.Context, id shard.ID, err error) {
 	}
 }
 
+func (f *Failures) exist() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.mu.errs) > 0
+}
+
 // forgetFullDisk forgets a shard's failure if a full disk caused it.
 func (f *Failures) forgetFullDisk(id shard.ID) {
 	f.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -20,8 +21,14 @@ type shortages map[bool]cluster.Shortage
 
 func (s shortages) Shortage(isFull bool) cluster.Shortage { return s[isFull] }
 
+// unflushed has the shortage of a cluster, by the state of flushes from which on a node does not count.
+type unflushed map[ownership.FlushState]cluster.Shortage
+
+func (u unflushed) FlushShortage(state ownership.FlushState) cluster.Shortage { return u[state] }
+
 type space struct {
 	shortages
+	unflushed
 	flushFails bool
 }
 
@@ -36,6 +43,7 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 	type situation struct {
 		disk, memory error // of the gateway
 		space        shortages
+		unflushed    unflushed
 		useReserve   bool
 		flushFails   bool
 	}
@@ -47,7 +55,7 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 		gate.EXPECT().AwaitMemory(gomock.Any(), gomock.Any()).Return(s.memory).AnyTimes()
 		n := newNode(t, 2)
 		o := n.options()
-		o.WriteGate, o.Space = gate, space{s.space, s.flushFails}
+		o.WriteGate, o.Space = gate, space{s.space, s.unflushed, s.flushFails}
 		reply, err := ingest.New(o).Record(t.Context(),
 			inbound.RecordRequest{Observations: batch, UseReserve: s.useReserve})
 		if want == "" && (err != nil || reply.Stored != 1) {
@@ -66,8 +74,18 @@ func TestWritesNeedAQuorumWithSpace(t *testing.T) {
 		situation{disk: full, memory: noMemory, flushFails: true, space: shortages{true: here}},
 		"the disk is full on a, b",
 	)
-	f(situation{disk: noMemory, flushFails: true}, "no memory")
-	f(situation{disk: fault.New(fault.Unavailable, "second_cluster", "a rival")}, "a rival")
+	f(situation{disk: noMemory}, "no memory")
+	f(situation{disk: noMemory, flushFails: true}, "")
+	f(situation{disk: noMemory, flushFails: true, useReserve: true}, "")
+	f(situation{disk: noMemory, flushFails: true, unflushed: unflushed{ownership.FlushFailing: elsewhere}}, "")
+	f(situation{disk: noMemory, flushFails: true, unflushed: unflushed{ownership.FlushFailing: here}}, "no memory")
+	f(situation{flushFails: true, unflushed: unflushed{ownership.FlushFailing: here}}, "")
+	f(situation{unflushed: unflushed{ownership.FlushBlocked: here}}, "flushes fail or the disk is full on a, b")
+	f(situation{unflushed: unflushed{ownership.FlushBlocked: elsewhere}}, "")
+	f(situation{unflushed: unflushed{ownership.FlushBlocked: here}, useReserve: true}, "")
+	rival := fault.New(fault.Unavailable, "second_cluster", "a rival")
+	f(situation{disk: rival}, "a rival")
+	f(situation{disk: rival, flushFails: true}, "a rival")
 	f(situation{disk: full, space: shortages{true: here}}, "the disk is full on a, b")
 	f(situation{space: shortages{true: here}}, "")
 	f(situation{space: shortages{false: here}}, "the disk is full on a, b")

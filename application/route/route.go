@@ -20,7 +20,8 @@ const avoidFor = 2 * time.Second
 
 // Disks shows which nodes have a failed or slow disk.
 type Disks interface {
-	// DiskFailed reports, without blocking, whether the node's disk has stalled or is much slower than the others.
+	// DiskFailed reports, without blocking, whether the node's disk has stalled or is much slower than the others,
+	// or whether its memory is full of samples that it cannot flush. Its replicas may then be far behind.
 	DiskFailed(node cluster.NodeID) bool
 	// NeedsSlowDisk reports, without blocking, whether a node has a slow disk and no others can take over.
 	NeedsSlowDisk() bool

@@ -7,13 +7,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
-// Shortage is the part of a cluster that accepts no writes for lack of disk space. The zero value is none.
+// Shortage is the part of a cluster that accepts no writes for lack of space. The zero value is none.
 type Shortage struct {
 	Shards []shard.ID // of which fewer than a quorum of the replicas have space, ascending
 	Nodes  []NodeID   // the full nodes that hold these shards, by name
 }
 
-// Shortage returns the shards that cannot be written while these nodes have full disks.
+// Shortage returns the shards that cannot be written while these nodes have no space, on disk or in memory.
 func (s *State) Shortage(full []NodeID) (shortage Shortage) {
 	if len(full) == 0 {
 		return shortage
@@ -50,10 +50,13 @@ func blockingNodes(replicas []Replica, full []NodeID) (nodes []NodeID) {
 func (s Shortage) Exists() bool { return len(s.Shards) > 0 }
 
 // String returns a phrase such as "the disk is full on a, b".
-func (s Shortage) String() string {
+func (s Shortage) String() string { return "the disk is full on " + s.NodeNames() }
+
+// NodeNames returns a list such as "a, b".
+func (s Shortage) NodeNames() string {
 	names := make([]string, len(s.Nodes))
 	for i, id := range s.Nodes {
 		names[i] = id.text
 	}
-	return "the disk is full on " + strings.Join(names, ", ")
+	return strings.Join(names, ", ")
 }

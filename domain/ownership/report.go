@@ -40,6 +40,8 @@ type Status struct {
 	Rejected bool
 	// DiskFull is set when the node's disk has less free space than it reserves.
 	DiskFull bool
+	// Flush is whether the node can write recent samples to its files.
+	Flush FlushState
 	// Disk is how quickly the node writes its Raft log.
 	Disk Disk
 	// FormatLevel is the highest one that the node supports, or 0 up to release 5060d31.

@@ -22,10 +22,14 @@ type Reports struct {
 
 // FullNodes returns the nodes whose disk is full. That includes those that went down with a full disk, as a node does
 // that has used up its reserve.
-func (r Reports) FullNodes() (nodes []cluster.NodeID) {
+func (r Reports) FullNodes() []cluster.NodeID {
+	return r.nodesWith(func(report *Report) bool { return report.DiskFull })
+}
+
+func (r Reports) nodesWith(property func(*Report) bool) (nodes []cluster.NodeID) {
 	for _, reports := range [][]Report{r.Live, r.Down} {
 		for i := range reports {
-			if reports[i].DiskFull {
+			if property(&reports[i]) {
 				nodes = append(nodes, reports[i].Node)
 			}
 		}

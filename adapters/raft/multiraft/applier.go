@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -89,6 +90,14 @@ func (g *group) takePause() bool {
 
 func (n *Node) pace(ctx context.Context, g *group) {
 	n.cfg.Pace(ctx)
+	// The log of a follower that was catching up may be far ahead of what it has applied.
+	for g.status().Suspended && !g.closed.Load() {
+		select {
+		case <-n.cfg.Timer.After(time.Second):
+		case <-ctx.Done():
+			return
+		}
+	}
 	select {
 	case n.toApply <- g:
 	case <-ctx.Done():

@@ -31,6 +31,7 @@ type member struct {
 	durableState []string
 	heldAppends  []*Append
 	holdAppends  bool
+	outOfMemory  bool
 	heldApplies  []*Apply
 	holdApplies  bool
 	done         map[Ticket]ProposalDone
@@ -115,6 +116,7 @@ func (c *testCluster) start(m *member) {
 		RetentionBudget: func() uint64 { return c.retentionBudget },
 		DiskShort:       func() bool { return c.diskShort },
 		DiskFailed:      func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
+		OutOfMemory:     func() bool { return m.outOfMemory },
 	})
 	if err != nil {
 		c.t.Fatal(err)

@@ -96,6 +96,9 @@ type Config struct {
 	DiskShort func() bool
 	// DiskFailed reports, without blocking, whether the disk of a replica's node counts as failed. Nil means never.
 	DiskFailed func(id GroupID, replica uint64) bool
+	// OutOfMemory reports, without blocking, whether the node has no memory for more entries, and cannot free any. The
+	// followers of shards are suspended meanwhile. Nil means never.
+	OutOfMemory func() bool
 	// Pace is called before a shard's follower that is catching up applies more entries. It may block, which delays no
 	// other Raft group, and must return when ctx ends. It may be nil.
 	Pace func(ctx context.Context)
@@ -151,6 +154,9 @@ func (c *Config) validate() error {
 	}
 	if c.RetainedBytesMax == nil {
 		c.RetainedBytesMax = func() uint64 { return 0 }
+	}
+	if c.OutOfMemory == nil {
+		c.OutOfMemory = func() bool { return false }
 	}
 	if c.DiskFailed == nil {
 		c.DiskFailed = func(GroupID, uint64) bool { return false }

@@ -187,6 +187,7 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
 			DiskShort:       n.cfg.DiskShort,
 			DiskFailed:      func(replica uint64) bool { return n.cfg.DiskFailed(r.group, replica) },
+			OutOfMemory:     func() bool { return r.group != MetaGroup && n.cfg.OutOfMemory() },
 			Limits:          n.cfg.Limits, Logger: raftLogger{
 				n.cfg.Logger.With().Stringer("raft_group", r.group).Logger(),
 			},

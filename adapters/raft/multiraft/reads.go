@@ -70,6 +70,10 @@ func (r *Replica) read(e Read, out *Effects) {
 		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errDiskFailed})
 		return
 	}
+	if r.isSuspended() {
+		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errSuspended})
+		return
+	}
 	q.count++
 	q.waiting = append(q.waiting, waitingRead{ticket: e.Ticket, deadline: e.Deadline})
 }
@@ -183,7 +187,7 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 	}
 	clear(q.requested[len(pending):])
 	q.requested = pending
-	resigning := r.isResigning() // its reads fail over to other replicas
+	resigning := r.isResigning() || r.isSuspended() // its reads fail over to other replicas
 	// So do those of a follower that hears a leader which does not hear it.
 	unheard := time.Duration(q.unanswered)*TickInterval >= r.limits.LeaderWaitMax
 	leaderless := r.leader == raft.None && r.now-r.leaderAge >= r.limits.LeaderWaitMax

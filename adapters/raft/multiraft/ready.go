@@ -33,6 +33,9 @@ func (r *Replica) collect(out *Effects) error {
 
 // emitMessage sends a message of raft to another replica, with what this package adds to it.
 func (r *Replica) emitMessage(m *raftpb.Message, out *Effects) {
+	if r.isSuspended() {
+		return // A leader that heard from it would resend entries after each heartbeat, and make snapshots for it.
+	}
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
 		r.announceNeeded(m)

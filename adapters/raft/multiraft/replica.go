@@ -40,8 +40,10 @@ type ReplicaConfig struct {
 	DiskShort func() bool
 	// DiskFailed reports whether the disk of a replica's node counts as failed. Nil means never.
 	DiskFailed func(replica uint64) bool
-	Limits     Limits
-	Logger     raft.Logger // nil: none
+	// OutOfMemory suspends the replica, unless it leads or is the only voter. Nil means never.
+	OutOfMemory func() bool
+	Limits      Limits
+	Logger      raft.Logger // nil: none
 }
 
 // AppliedPoint is the position of a state machine in the log.
@@ -63,6 +65,8 @@ type Status struct {
 	// configuration, and has applied what the leader had committed a moment earlier. It turns false again when the
 	// replica falls far behind or needs a snapshot.
 	CaughtUp bool
+	// Suspended is true while the replica takes no entries, because of ReplicaConfig.OutOfMemory.
+	Suspended bool
 	// SharesHistory is that of outbound.ShardStatus.
 	SharesHistory bool
 	Term          uint64
@@ -118,6 +122,9 @@ type Replica struct {
 	diskFailed        func(replica uint64) bool
 	unsyncedResponses int // in the Appends that are not durable yet
 
+	outOfMemory   func() bool
+	isOutOfMemory bool // at the last tick
+
 	election   election
 	abstention abstention
 }
@@ -146,6 +153,9 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.DiskFailed == nil {
 		c.DiskFailed = func(uint64) bool { return false }
 	}
+	if c.OutOfMemory == nil {
+		c.OutOfMemory = func() bool { return false }
+	}
 	confState, err := unmarshalConfState(rec.Applied.Membership)
 	if err != nil {
 		return nil, err
@@ -153,7 +163,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r := &Replica{
 		group: c.Group, id: rec.Stored.Identity.ReplicaID, limits: c.Limits, confState: confState,
 		term: rec.Stored.HardState.GetTerm(), commit: rec.Stored.HardState.GetCommit(), applied: rec.Applied.Index,
-		lastContact: map[uint64]time.Duration{}, diskFailed: c.DiskFailed,
+		lastContact: map[uint64]time.Duration{}, diskFailed: c.DiskFailed, outOfMemory: c.OutOfMemory,
 	}
 	r.confIndex = rec.Applied.Index
 	r.appliedTerm = rec.Applied.Term
@@ -201,9 +211,9 @@ func (r *Replica) Status() Status {
 		Leader: r.leader, Leads: r.role == raft.StateLeader, Settled: r.settled,
 		Solo: r.settled && r.isSoleVoter(), Alone: r.settled && r.isAlone(), Voter: voter,
 		CaughtUp: r.reads.caughtUp && voter && len(r.confState.GetVotersOutgoing()) == 0,
-		Term:     r.term, Commit: r.commit, Applied: r.applied,
+		Term:     r.term, Commit: r.commit, Applied: r.applied, Suspended: r.isSuspended(),
 		// A learner does not notice when its leader is gone.
-		SharesHistory: r.settled || (voter && r.reads.confirmed && r.appliedTerm == r.term),
+		SharesHistory: r.settled || (voter && r.reads.confirmed && r.appliedTerm == r.term && !r.isSuspended()),
 	}
 }
 
@@ -300,6 +310,7 @@ func (r *Replica) process(event Event, out *Effects) error {
 }
 
 func (r *Replica) tick(count int, out *Effects) {
+	r.tickSuspension()
 	for range count {
 		r.tickRaft()
 	}
@@ -319,7 +330,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		return
 	}
 	r.lastContact[from] = r.now
-	if r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m, out) {
+	if r.filterWhileSuspended(m) || r.filterAfterLoss(m, out) || r.filterWhileAbstaining(m, out) {
 		return
 	}
 	if r.conflictsWithCommitted(m) {

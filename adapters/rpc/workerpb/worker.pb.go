@@ -5791,6 +5791,7 @@ type OwnershipReport struct {
 	Problems            map[string]string      `protobuf:"bytes,23,rep,name=problems,proto3" json:"problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // messages by code
 	CorruptShards       []uint32               `protobuf:"varint,24,rep,packed,name=corrupt_shards,json=corruptShards,proto3" json:"corrupt_shards,omitempty"`
 	Version             uint64                 `protobuf:"fixed64,25,opt,name=version,proto3" json:"version,omitempty"`
+	FlushState          uint32                 `protobuf:"varint,26,opt,name=flush_state,json=flushState,proto3" json:"flush_state,omitempty"` // ownership.FlushState
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5996,6 +5997,13 @@ func (x *OwnershipReport) GetCorruptShards() []uint32 {
 func (x *OwnershipReport) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
+	}
+	return 0
+}
+
+func (x *OwnershipReport) GetFlushState() uint32 {
+	if x != nil {
+		return x.FlushState
 	}
 	return 0
 }
@@ -7337,7 +7345,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\x12\x12\n" +
 	"\x04seen\x18\x02 \x01(\x06R\x04seen\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x9b\t\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xbc\t\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
@@ -7365,7 +7373,9 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x12P\n" +
 	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x12%\n" +
 	"\x0ecorrupt_shards\x18\x18 \x03(\rR\rcorruptShards\x12\x18\n" +
-	"\aversion\x18\x19 \x01(\x06R\aversion\x1a;\n" +
+	"\aversion\x18\x19 \x01(\x06R\aversion\x12\x1f\n" +
+	"\vflush_state\x18\x1a \x01(\rR\n" +
+	"flushState\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

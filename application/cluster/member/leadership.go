@@ -41,6 +41,8 @@ type Nodes interface {
 	DiskState(id cluster.NodeID) ownership.DiskState
 	// IsDiskFull reports whether a node's disk is full. It must not block.
 	IsDiskFull(id cluster.NodeID) bool
+	// IsFlushBlocked reports whether a node has full memtables that it cannot flush. It must not block.
+	IsFlushBlocked(id cluster.NodeID) bool
 	// IsCorrupt reports whether a node's replica of a shard is known to be corrupt. It must not block.
 	IsCorrupt(node cluster.NodeID, id shard.ID) bool
 }
@@ -49,7 +51,7 @@ type Nodes interface {
 // placement. Then it transfers leadership to the preferred replica. The decisions are cluster.NextStep,
 // LeaderPlan and PreferredMetaLeader. A leader that is cut off from a live node hands over to a replica that is
 // better connected, so that every node can write again. A corrupt leader hands over too: it cannot send snapshots.
-// So does one with a full disk, before its log stalls.
+// So does one with a full disk, before its log stalls, and one that cannot flush, before it runs out of memory.
 type Leadership struct {
 	view     *meta.View
 	control  outbound.GroupController
@@ -227,6 +229,8 @@ const (
 	fullDiskHandicap = 1 << iota
 	corruptHandicap
 	cutLinkHandicap
+	// This outweighs any number of cut links, since only a follower can stop its memory from growing.
+	blockedFlushHandicap = cutLinkHandicap << 16
 )
 
 // handicap ranks a node as the leader of a Raft group; 0 is best. Leadership is handed over only to a lower handicap,
@@ -235,6 +239,9 @@ func (l *Leadership) handicap(group cluster.RaftGroup, node cluster.NodeID) int 
 	handicap := cutLinkHandicap * l.nodes.Cuts(node)
 	if !group.Meta && l.nodes.IsCorrupt(node, group.Shard) {
 		handicap += corruptHandicap
+	}
+	if !group.Meta && l.nodes.IsFlushBlocked(node) {
+		handicap += blockedFlushHandicap
 	}
 	if l.nodes.IsDiskFull(node) {
 		handicap += fullDiskHandicap

@@ -131,7 +131,20 @@ func TestUnfitLeaderHandsOver(t *testing.T) {
 	f("a", full{slowDisk{node: "b"}, []string{"a"}}, 1, "c")
 	f("a", full{slowDisk{node: "b"}, []string{"a", "c"}}, 50)
 	f("c", full{cut, []string{"c"}}, 50)
+	f("a", blocked{states.Cuts{}, []string{"a", "b"}}, 1, "c")
+	f("c", blocked{states.Cuts{}, []string{"a", "b"}}, 50)
+	f("a", blocked{states.Cuts{}, []string{"a", "b", "c"}}, 50)
+	f("a", blocked{cut, []string{"c"}}, 50)
 }
+
+// blocked is a cluster in which some nodes cannot flush their full memtables.
+type blocked struct {
+	member.Nodes
+
+	names []string
+}
+
+func (b blocked) IsFlushBlocked(id cluster.NodeID) bool { return slices.Contains(b.names, id.String()) }
 
 // full is a cluster in which some nodes have full disks.
 type full struct {
@@ -168,3 +181,5 @@ func (s slowDisk) DiskState(id cluster.NodeID) ownership.DiskState {
 func (slowDisk) IsDiskFull(cluster.NodeID) bool { return false }
 
 func (slowDisk) IsCorrupt(cluster.NodeID, shard.ID) bool { return false }
+
+func (slowDisk) IsFlushBlocked(cluster.NodeID) bool { return false }

@@ -97,11 +97,30 @@ func (t *Tracker) IsDiskFull(id cluster.NodeID) bool { return t.View().IsDiskFul
 
 // Shortage returns the shards that lack disk space. isFull replaces this node's own report, which lags behind its disk.
 func (t *Tracker) Shortage(isFull bool) cluster.Shortage {
-	full := slices.DeleteFunc(t.View().FullNodes(), func(id cluster.NodeID) bool { return id == t.c.Self })
-	if isFull {
-		full = append(full, t.c.Self)
+	return t.c.Cluster.State().Shortage(t.withSelf(t.View().FullNodes(), isFull))
+}
+
+// IsFlushBlocked reports whether a live node has full memtables that it cannot flush.
+func (t *Tracker) IsFlushBlocked(id cluster.NodeID) bool { return t.View().IsFlushBlocked(id) }
+
+// FlushShortage returns the shards that have no quorum without the nodes whose flushes are in a state or a worse one.
+// Nodes with full disks cannot stand in for those. own replaces this node's report.
+func (t *Tracker) FlushShortage(state, own ownership.FlushState) cluster.Shortage {
+	view := t.View()
+	nodes := t.withSelf(view.UnflushedNodes(state), own >= state)
+	if len(nodes) == 0 {
+		return cluster.Shortage{}
 	}
-	return t.c.Cluster.State().Shortage(full)
+	return t.c.Cluster.State().Shortage(append(nodes, view.FullNodes()...))
+}
+
+// withSelf adds this node to nodes, or removes it.
+func (t *Tracker) withSelf(nodes []cluster.NodeID, isIncluded bool) []cluster.NodeID {
+	nodes = slices.DeleteFunc(nodes, func(id cluster.NodeID) bool { return id == t.c.Self })
+	if isIncluded {
+		nodes = append(nodes, t.c.Self)
+	}
+	return nodes
 }
 
 // IsCorrupt reports whether a live node has found its replica of a shard corrupt.

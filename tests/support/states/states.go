@@ -65,6 +65,9 @@ func (c Cuts) Cuts(id cluster.NodeID) int { return c[id.String()] }
 // DiskState implements member.Nodes.
 func (Cuts) DiskState(cluster.NodeID) ownership.DiskState { return ownership.DiskHealthy }
 
+// IsFlushBlocked implements member.Nodes.
+func (Cuts) IsFlushBlocked(cluster.NodeID) bool { return false }
+
 // IsDiskFull implements member.Nodes.
 func (Cuts) IsDiskFull(cluster.NodeID) bool { return false }
 

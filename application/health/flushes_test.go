@@ -1,0 +1,45 @@
+package health_test
+
+import (
+	"errors"
+	"testing"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+)
+
+type memtables struct {
+	outbound.ShardWriter
+
+	bytes int64
+}
+
+func (m memtables) MemtableBytes() int64 { return m.bytes }
+
+func TestStagesOfFailingFlushes(t *testing.T) {
+	var failures health.Failures
+	f := func(result error, usedMiB, limitMiB int64, want ownership.FlushState, wantOutOfMemory bool) {
+		t.Helper()
+		keeper := outboundmock.NewMockShardKeeper(gomock.NewController(t))
+		keeper.EXPECT().Flush(gomock.Any(), gomock.Any()).Return(uint64(0), result)
+		_, _ = failures.Flusher(keeper).Flush(t.Context(), 1)
+		flushes := health.Flushes{
+			Failures: &failures, Storage: memtables{bytes: usedMiB << 20}, MemtableBytesMax: limitMiB << 20,
+		}
+		if got, isOut := flushes.State(), flushes.IsOutOfMemory(); got != want || isOut != wantOutOfMemory {
+			t.Errorf("state %v, out of memory: %v; want %v and %v", got, isOut, want, wantOutOfMemory)
+		}
+	}
+	readOnly := errors.New("read-only file system")
+	f(readOnly, 15, 16, ownership.FlushFailing, false)
+	f(readOnly, 16, 16, ownership.FlushBlocked, false)
+	f(readOnly, 79, 16, ownership.FlushBlocked, false)
+	f(readOnly, 80, 16, ownership.FlushBlocked, true)
+	f(readOnly, 1249, 1000, ownership.FlushBlocked, false)
+	f(readOnly, 1250, 1000, ownership.FlushBlocked, true)
+	f(nil, 5000, 1000, ownership.FlushWorking, false) // ordinary backpressure
+}
