@@ -108,6 +108,7 @@ paths:
           schema: {type: string, default: "avg,min,max,count"}
           description: Comma-separated list of AGGREGATIONS, p50 and other quantiles
         - {name: window, in: query, schema: {type: string}, example: 1h, description: "One result per window: 30s, 5m, 1h, 1d, 1w, 1mo, 1y"}
+        - {name: window_offset, in: query, schema: {type: string}, description: "Starts each window later, or earlier if negative: 6h for days from 06:00, 14d for months from the 15th, 3mo for years from April"}
         - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
         - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: "The value of empty windows. Without to, they end with the last sample, or reach now if from is relative"}
         - {name: hold, in: query, schema: {type: string}, description: "For time_avg, integral and duration: how long any value holds, such as 15m or forever. By default a value holds until the next sample, and a series' last one for a day, and the response has a warning"}

@@ -98,20 +98,37 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 				s.Offset/microsPerSecond)
 		}
 	}
+	if o := q.Window().Offset(); !o.IsZero() {
+		m.WindowOffset = &workerpb.WindowOffset{Months: o.Months, Micros: o.Micros, WindowWidth: m.GetWindowWidth()}
+		m.WindowWidth = shiftedWidth
+	}
 	return m
 }
 
 const (
+	// shiftedWidth is the window width that marks windows with an offset.
+	shiftedWidth = -2
 	// unequalWidth is the window width that marks calendar windows, whose widths vary.
 	unequalWidth    = -1
 	microsPerSecond = 1_000_000
 )
 
 func decodeWindow(m *workerpb.Query) (calendar.Window, error) {
-	if m.GetWindowWidth() != unequalWidth {
-		return calendar.WindowOf(m.GetWindowWidth())
+	if m.GetWindowWidth() != shiftedWidth {
+		return decodeUnshiftedWindow(m.GetWindowWidth(), m.GetCalendar())
 	}
-	c := m.GetCalendar()
+	o := m.GetWindowOffset()
+	w, err := decodeUnshiftedWindow(o.GetWindowWidth(), m.GetCalendar())
+	if err != nil {
+		return w, err
+	}
+	return w.WithOffset(calendar.WindowOffset{Months: o.GetMonths(), Micros: o.GetMicros()})
+}
+
+func decodeUnshiftedWindow(width int64, c *workerpb.Calendar) (calendar.Window, error) {
+	if width != unequalWidth {
+		return calendar.WindowOf(width)
+	}
 	if len(c.GetShifts()) != len(c.GetOffsets()) {
 		return calendar.Window{}, fmt.Errorf("decode calendar: %w", errMessage)
 	}

@@ -62,6 +62,12 @@ var errOlderNode = fault.New(fault.Unavailable, "older_node",
 		"try again once all nodes run this version").
 	WithRetryAfter(30 * time.Second)
 
+// errOlderWindows rejects shifted windows, which nodes up to a1cfe700 do not know.
+var errOlderWindows = fault.New(fault.Unavailable, errOlderNode.Code(),
+	"a node with samples of this metric runs an earlier version, which knows no window_offset; "+
+		"try again once all nodes run this version").
+	WithRetryAfter(30 * time.Second)
+
 // olderRates are the forms of rate that nodes of earlier releases know: a1cfe700, and those before it.
 var olderRates = []struct {
 	unknown aggregate.Detail
@@ -150,6 +156,9 @@ func (s *Service) compute(
 	}
 	if aggregate.IsUnknownDetail(err) && query.IsTimeWeighted() {
 		return aggregate.Result{}, errOlderNode.WithCause(err)
+	}
+	if aggregate.IsUnknownWindow(err) && !query.Query.Window().Offset().IsZero() {
+		return aggregate.Result{}, errOlderWindows.WithCause(err)
 	}
 	return result, err
 }

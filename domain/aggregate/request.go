@@ -65,12 +65,12 @@ func (req *Request) holdsQuery() Query {
 func (req *Request) heldUntil() metric.Timestamp {
 	const second = metric.Timestamp(microsPerSecond)
 	const millisecond, minute = second / 1000, 60 * second
-	from, to, width := req.Query.span.From(), req.Query.span.To(), metric.Timestamp(req.Query.window.Width())
+	from, to := req.Query.span.From(), req.Query.span.To()
 	if to == metric.TimestampMax && req.EndsNow && from < req.Now {
 		return req.Now
 	}
 	for _, missing := range [...]metric.Timestamp{second, millisecond} {
-		if from%minute == 0 && width%minute == 0 && (to+missing)%minute == 0 {
+		if from%minute == 0 && (to+missing)%minute == 0 && req.Query.window.IsAligned(int64(minute), to, to) {
 			return to + missing - 1
 		}
 	}

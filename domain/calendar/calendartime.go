@@ -71,7 +71,6 @@ func (c *calendar) followsDates() bool { return c.months > 0 || c.span >= micros
 // monthsBefore returns the same day and time of an earlier month, or of its last day if it is too short.
 func monthsBefore(local, months int64) int64 {
 	date := time.UnixMicro(local).UTC()
-	month := int64(date.Year())*12 + int64(date.Month()) - 1 - months
-	day := min(monthStart(month)+int64(date.Day()-1)*microsPerDay, monthStart(month+1)-microsPerDay)
-	return day + modulo(local, microsPerDay)
+	month := int64(date.Year())*12 + int64(date.Month()) - 1
+	return timeInMonth(month-months, local-monthStart(month))
 }

@@ -84,6 +84,17 @@ func ParseZonedTime(text string) (at metric.Timestamp, ok bool) {
 	return at, err == nil
 }
 
+// ParseUnixTime parses the Unix timestamps of ParseTime, except 0, which in a sample is a clock that was never set.
+func ParseUnixTime(text string) (at metric.Timestamp, ok bool) {
+	if len(text) == len("200601021504") || len(text) == len("20060102150405") {
+		if _, err := compactTime(text); err == nil {
+			return 0, false // ambiguous
+		}
+	}
+	at, err := parseEpoch(text)
+	return at, err == nil && at != 0
+}
+
 // IsRelativeTime reports whether text, which ParseTimeIn accepts, depends on the current time.
 func IsRelativeTime(text string) bool {
 	text = strings.TrimSpace(text)

@@ -42,6 +42,7 @@ type Window struct {
 	text     string
 	calendar *calendar        // nil for fixed-width buckets
 	frame    *metric.Interval // see Framed
+	offset   WindowOffset
 }
 
 // Framed returns w with its buckets cut to an interval, and one bucket for all time on each side of it. Gateways of
@@ -168,6 +169,9 @@ func (w Window) Width() int64 { return w.width }
 // IsAligned reports whether each epoch-aligned interval of the given width (an hour, minute or second) between from and
 // to lies within one bucket.
 func (w Window) IsAligned(width int64, from, to metric.Timestamp) bool {
+	if w.offset.Micros%width != 0 {
+		return false
+	}
 	if w.calendar != nil {
 		return w.calendar.isAligned(width, int64(from), int64(to))
 	}
@@ -186,8 +190,8 @@ func (w Window) Count(first, last metric.Timestamp, most int) int {
 	return n
 }
 
-// Origin returns a time at which a bucket of every fixed width starts. It does not apply to calendar windows.
-func (w Window) Origin() int64 { return windowOrigin }
+// Origin returns a time at which a bucket starts. It does not apply to calendar windows.
+func (w Window) Origin() int64 { return windowOrigin + w.offset.Micros }
 
 // String returns the string that the window was parsed from.
 func (w Window) String() string { return w.text }
@@ -206,7 +210,7 @@ func (w Window) Start(t metric.Timestamp) metric.Timestamp {
 		start, _ := w.calendar.bounds(int64(t))
 		return metric.Timestamp(start)
 	}
-	return t - metric.Timestamp(modulo(int64(t)-windowOrigin, w.width))
+	return t - metric.Timestamp(modulo(int64(t)-w.Origin(), w.width))
 }
 
 // End returns the end, exclusive, of the bucket that starts at start.

@@ -99,18 +99,36 @@ type calendar struct {
 	span   int64 // of local time, from windowOrigin on, in microseconds
 	months int64
 	zone   Zone
+	offset WindowOffset
 }
 
 // floor returns the local start of the bucket that holds a local time, and that of the next one.
 func (c *calendar) floor(local int64) (start, next int64) {
 	if c.months == 0 {
-		start = local - modulo(local-windowOrigin, c.span)
+		start = local - modulo(local-windowOrigin-c.offset.Micros, c.span)
 		return start, start + c.span
 	}
 	day := time.UnixMicro(local).UTC()
-	month := int64(day.Year())*12 + int64(day.Month()) - 1
+	month := int64(day.Year())*12 + int64(day.Month()) - 1 - c.offset.Months
 	month -= modulo(month, c.months)
-	return monthStart(month), monthStart(month + c.months)
+	for {
+		start, next = c.offset.startOf(month), c.offset.startOf(month+c.months)
+		switch { // The offset's days can put the time up to two buckets away.
+		case local < start:
+			month -= c.months
+		case local >= next:
+			month += c.months
+		default:
+			return start, next
+		}
+	}
+}
+
+// timeInMonth returns the local time that lies some microseconds after the start of a month, or the same time of its
+// last day if the month is too short.
+func timeInMonth(month, micros int64) int64 {
+	lastDay := monthStart(month+1) - microsPerDay
+	return min(monthStart(month)+micros, lastDay+modulo(micros, microsPerDay))
 }
 
 func monthStart(month int64) int64 {

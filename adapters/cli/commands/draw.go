@@ -74,6 +74,7 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 	whole := maps.Clone(query)
 	if query.Has("window") || s.isSet("from") { // otherwise there are no windows, and the server rejects fill
 		whole.Del("window")
+		whole.Del("window_offset")
 		whole.Del("fill")
 	}
 	total, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: whole})

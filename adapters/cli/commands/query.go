@@ -128,6 +128,7 @@ var aggregationNames = append(aggregate.AggregationNames(), "p50", "p90", "p95",
 
 type queryOptions struct {
 	by, where, watch string
+	windowOffset     string
 	spreadsheet      bool
 }
 
@@ -144,6 +145,9 @@ func (c *factory) query() *cobra.Command {
 	flags.String("agg", "", "comma-separated `list` of "+strings.Join(aggregate.AggregationNames(), ", ")+
 		", p50 to p99.99; default: avg,min,max,count")
 	flags.String("window", "", "one result per window of this `duration`, such as 5m, 1h, 1d, 1w, 1mo or 1y")
+	flags.StringVar(&o.windowOffset, "window-offset", "",
+		"with --window: start each window this `duration` later, such as 6h for days from 06:00, "+
+			"or 14d for months from the 15th")
 	c.addZoneFlag(cmd, "calendar windows, of days such as today, and of times without an offset")
 	flags.BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: write days as 2025-11-27, and other times without an offset, which spreadsheets read as dates")
@@ -176,6 +180,12 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 	}
 	query.Set("metric", s.args[0])
 	s.forward(query, "agg", "window", "timezone", "top", "bottom", "fill", "hold")
+	if s.isSet("window-offset") {
+		if !s.isSet("window") {
+			return fault.Field("--window-offset", "is given without --window", "both")
+		}
+		query.Set("window_offset", o.windowOffset)
+	}
 	if s.isSet("by") {
 		query.Set("group_by", o.by)
 	}
@@ -219,7 +229,7 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 				markPartial(t, a)
 			}
 			if o.spreadsheet {
-				t.CSVTimeLayout = spreadsheetLayout(query.Get("window"))
+				t.CSVTimeLayout = spreadsheetLayout(query.Get("window"), o.windowOffset)
 			}
 			return t
 		})
@@ -232,10 +242,11 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 }
 
 // spreadsheetLayout returns the format in which spreadsheets recognize the starts of windows.
-func spreadsheetLayout(window string) string {
+func spreadsheetLayout(window, offset string) string {
 	const day = 24 * time.Hour
 	w, err := calendar.ParseWindowIn(window, calendar.Zone{})
-	if err == nil && w.Width()%day.Microseconds() == 0 {
+	o, _ := calendar.ParseWindowOffset(offset) // zero if there is none
+	if err == nil && w.Width()%day.Microseconds() == 0 && o.Micros%day.Microseconds() == 0 {
 		return time.DateOnly
 	}
 	return time.DateTime

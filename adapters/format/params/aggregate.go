@@ -13,7 +13,7 @@ import (
 
 // OfAggregate are the parameters that say what an aggregation computes.
 var OfAggregate = []string{
-	"metric" + Repeatable, "from", "to", "timezone", "agg", "where", "window", "fill", "hold",
+	"metric" + Repeatable, "from", "to", "timezone", "agg", "where", "window", "window_offset", "fill", "hold",
 	TagPrefix, "group_by", "top", "bottom", "limit",
 }
 
@@ -132,6 +132,15 @@ func (p Params) ParseSpec(spec *aggregate.QuerySpec) (err error) {
 	}
 	if text, given := p.Get("window"); given {
 		if spec.Window, err = calendar.ParseWindowIn(text, p.Zone); err != nil {
+			return err
+		}
+	}
+	if text, given := p.Get("window_offset"); given {
+		offset, err := calendar.ParseWindowOffset(text)
+		if err != nil {
+			return err
+		}
+		if spec.Window, err = spec.Window.WithOffset(offset); err != nil {
 			return err
 		}
 	}

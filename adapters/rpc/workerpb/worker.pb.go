@@ -661,11 +661,12 @@ type Query struct {
 	WhereValue    float64                `protobuf:"fixed64,8,opt,name=where_value,json=whereValue,proto3" json:"where_value,omitempty"`
 	Detail        uint32                 `protobuf:"varint,9,opt,name=detail,proto3" json:"detail,omitempty"` // aggregate.Detail
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
-	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"` // always set: without it, release b49fa00 allows only 10,000 groups
-	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                        // if set, window_width is -1, which nodes without calendar support reject
-	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                // if the query has timelines
-	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                            // for each of the only groups, one value for each group_by tag; older nodes ignore it
-	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                    // the ends of calendar.Window.Frame, which only release a1cfe700 sends
+	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`      // always set: without it, release b49fa00 allows only 10,000 groups
+	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                             // if set, window_width is -1, which nodes without calendar support reject
+	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                     // if the query has timelines
+	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                 // for each of the only groups, one value for each group_by tag; older nodes ignore it
+	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                         // the ends of calendar.Window.Frame, which only release a1cfe700 sends
+	WindowOffset  *WindowOffset          `protobuf:"bytes,16,opt,name=window_offset,json=windowOffset,proto3" json:"window_offset,omitempty"` // if set, window_width is -2, which nodes that would ignore the offset reject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -805,6 +806,74 @@ func (x *Query) GetFrame() []int64 {
 	return nil
 }
 
+func (x *Query) GetWindowOffset() *WindowOffset {
+	if x != nil {
+		return x.WindowOffset
+	}
+	return nil
+}
+
+// WindowOffset is calendar.WindowOffset.
+type WindowOffset struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Months        int64                  `protobuf:"zigzag64,1,opt,name=months,proto3" json:"months,omitempty"`
+	Micros        int64                  `protobuf:"zigzag64,2,opt,name=micros,proto3" json:"micros,omitempty"`
+	WindowWidth   int64                  `protobuf:"zigzag64,3,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"` // that of the same query without the offset
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WindowOffset) Reset() {
+	*x = WindowOffset{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WindowOffset) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WindowOffset) ProtoMessage() {}
+
+func (x *WindowOffset) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WindowOffset.ProtoReflect.Descriptor instead.
+func (*WindowOffset) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *WindowOffset) GetMonths() int64 {
+	if x != nil {
+		return x.Months
+	}
+	return 0
+}
+
+func (x *WindowOffset) GetMicros() int64 {
+	if x != nil {
+		return x.Micros
+	}
+	return 0
+}
+
+func (x *WindowOffset) GetWindowWidth() int64 {
+	if x != nil {
+		return x.WindowWidth
+	}
+	return 0
+}
+
 // Hold is aggregate.Hold.
 type Hold struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -818,7 +887,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +899,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[10]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +912,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{10}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Hold) GetLimit() int64 {
@@ -887,7 +956,7 @@ type Calendar struct {
 
 func (x *Calendar) Reset() {
 	*x = Calendar{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +968,7 @@ func (x *Calendar) String() string {
 func (*Calendar) ProtoMessage() {}
 
 func (x *Calendar) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[11]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +981,7 @@ func (x *Calendar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calendar.ProtoReflect.Descriptor instead.
 func (*Calendar) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{11}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Calendar) GetSpan() int64 {
@@ -961,7 +1030,7 @@ type Narrowing struct {
 
 func (x *Narrowing) Reset() {
 	*x = Narrowing{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1042,7 @@ func (x *Narrowing) String() string {
 func (*Narrowing) ProtoMessage() {}
 
 func (x *Narrowing) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[12]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1055,7 @@ func (x *Narrowing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Narrowing.ProtoReflect.Descriptor instead.
 func (*Narrowing) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{12}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Narrowing) GetTags() []string {
@@ -1062,7 +1131,7 @@ type PartialsRequest struct {
 
 func (x *PartialsRequest) Reset() {
 	*x = PartialsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1143,7 @@ func (x *PartialsRequest) String() string {
 func (*PartialsRequest) ProtoMessage() {}
 
 func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[13]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1156,7 @@ func (x *PartialsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsRequest.ProtoReflect.Descriptor instead.
 func (*PartialsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{13}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PartialsRequest) GetRead() *Read {
@@ -1113,7 +1182,7 @@ type PartialsResponse struct {
 
 func (x *PartialsResponse) Reset() {
 	*x = PartialsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1194,7 @@ func (x *PartialsResponse) String() string {
 func (*PartialsResponse) ProtoMessage() {}
 
 func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[14]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1207,7 @@ func (x *PartialsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartialsResponse.ProtoReflect.Descriptor instead.
 func (*PartialsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{14}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PartialsResponse) GetTable() *Table {
@@ -1172,7 +1241,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1253,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[15]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1266,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{15}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Table) GetSeriesKnown() bool {
@@ -1325,7 +1394,7 @@ type Timelines struct {
 
 func (x *Timelines) Reset() {
 	*x = Timelines{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1337,7 +1406,7 @@ func (x *Timelines) String() string {
 func (*Timelines) ProtoMessage() {}
 
 func (x *Timelines) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[16]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1350,7 +1419,7 @@ func (x *Timelines) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timelines.ProtoReflect.Descriptor instead.
 func (*Timelines) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{16}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Timelines) GetCells() []uint32 {
@@ -1459,7 +1528,7 @@ type Edge struct {
 
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1540,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[17]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1553,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{17}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Edge) GetSeriesKey() string {
@@ -1642,7 +1711,7 @@ type Holding struct {
 
 func (x *Holding) Reset() {
 	*x = Holding{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1654,7 +1723,7 @@ func (x *Holding) String() string {
 func (*Holding) ProtoMessage() {}
 
 func (x *Holding) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[18]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,7 +1736,7 @@ func (x *Holding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holding.ProtoReflect.Descriptor instead.
 func (*Holding) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{18}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Holding) GetBegin() int64 {
@@ -1735,7 +1804,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1747,7 +1816,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[19]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1760,7 +1829,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{19}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Details) GetEndTimes() []int64 {
@@ -1881,7 +1950,7 @@ type Selector struct {
 
 func (x *Selector) Reset() {
 	*x = Selector{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1893,7 +1962,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[20]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1906,7 +1975,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{20}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Selector) GetMetric() string {
@@ -1997,7 +2066,7 @@ type SamplesRequest struct {
 
 func (x *SamplesRequest) Reset() {
 	*x = SamplesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2078,7 @@ func (x *SamplesRequest) String() string {
 func (*SamplesRequest) ProtoMessage() {}
 
 func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[21]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2091,7 @@ func (x *SamplesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesRequest.ProtoReflect.Descriptor instead.
 func (*SamplesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{21}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SamplesRequest) GetRead() *Read {
@@ -2060,7 +2129,7 @@ type PlanPageRequest struct {
 
 func (x *PlanPageRequest) Reset() {
 	*x = PlanPageRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2141,7 @@ func (x *PlanPageRequest) String() string {
 func (*PlanPageRequest) ProtoMessage() {}
 
 func (x *PlanPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[22]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2154,7 @@ func (x *PlanPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanPageRequest.ProtoReflect.Descriptor instead.
 func (*PlanPageRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{22}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PlanPageRequest) GetRead() *Read {
@@ -2134,7 +2203,7 @@ type PlanPageResponse struct {
 
 func (x *PlanPageResponse) Reset() {
 	*x = PlanPageResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2215,7 @@ func (x *PlanPageResponse) String() string {
 func (*PlanPageResponse) ProtoMessage() {}
 
 func (x *PlanPageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[23]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2228,7 @@ func (x *PlanPageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanPageResponse.ProtoReflect.Descriptor instead.
 func (*PlanPageResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{23}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PlanPageResponse) GetEnd() int64 {
@@ -2186,7 +2255,7 @@ type SamplesResponse struct {
 
 func (x *SamplesResponse) Reset() {
 	*x = SamplesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2267,7 @@ func (x *SamplesResponse) String() string {
 func (*SamplesResponse) ProtoMessage() {}
 
 func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[24]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2280,7 @@ func (x *SamplesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SamplesResponse.ProtoReflect.Descriptor instead.
 func (*SamplesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{24}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SamplesResponse) GetSeries() []*SampleSeries {
@@ -2235,7 +2304,7 @@ type SampleSeries struct {
 
 func (x *SampleSeries) Reset() {
 	*x = SampleSeries{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2316,7 @@ func (x *SampleSeries) String() string {
 func (*SampleSeries) ProtoMessage() {}
 
 func (x *SampleSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[25]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2329,7 @@ func (x *SampleSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleSeries.ProtoReflect.Descriptor instead.
 func (*SampleSeries) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{25}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SampleSeries) GetSelector() uint32 {
@@ -2317,7 +2386,7 @@ type SampleColumn struct {
 
 func (x *SampleColumn) Reset() {
 	*x = SampleColumn{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2398,7 @@ func (x *SampleColumn) String() string {
 func (*SampleColumn) ProtoMessage() {}
 
 func (x *SampleColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[26]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2411,7 @@ func (x *SampleColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleColumn.ProtoReflect.Descriptor instead.
 func (*SampleColumn) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{26}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SampleColumn) GetFirst() int64 {
@@ -2385,7 +2454,7 @@ type SweepRequest struct {
 
 func (x *SweepRequest) Reset() {
 	*x = SweepRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2466,7 @@ func (x *SweepRequest) String() string {
 func (*SweepRequest) ProtoMessage() {}
 
 func (x *SweepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[27]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2479,7 @@ func (x *SweepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRequest.ProtoReflect.Descriptor instead.
 func (*SweepRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{27}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SweepRequest) GetRead() *Read {
@@ -2458,7 +2527,7 @@ type SweepPart struct {
 
 func (x *SweepPart) Reset() {
 	*x = SweepPart{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2539,7 @@ func (x *SweepPart) String() string {
 func (*SweepPart) ProtoMessage() {}
 
 func (x *SweepPart) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[28]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2552,7 @@ func (x *SweepPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepPart.ProtoReflect.Descriptor instead.
 func (*SweepPart) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{28}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SweepPart) GetMetric() string {
@@ -2558,7 +2627,7 @@ type SweepResponse struct {
 
 func (x *SweepResponse) Reset() {
 	*x = SweepResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2639,7 @@ func (x *SweepResponse) String() string {
 func (*SweepResponse) ProtoMessage() {}
 
 func (x *SweepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[29]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2652,7 @@ func (x *SweepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepResponse.ProtoReflect.Descriptor instead.
 func (*SweepResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{29}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SweepResponse) GetTables() []*SweepTable {
@@ -2607,7 +2676,7 @@ type SweepTable struct {
 
 func (x *SweepTable) Reset() {
 	*x = SweepTable{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +2688,7 @@ func (x *SweepTable) String() string {
 func (*SweepTable) ProtoMessage() {}
 
 func (x *SweepTable) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[30]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +2701,7 @@ func (x *SweepTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepTable.ProtoReflect.Descriptor instead.
 func (*SweepTable) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{30}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SweepTable) GetRefused() bool {
@@ -2689,7 +2758,7 @@ type SweepGroup struct {
 
 func (x *SweepGroup) Reset() {
 	*x = SweepGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +2770,7 @@ func (x *SweepGroup) String() string {
 func (*SweepGroup) ProtoMessage() {}
 
 func (x *SweepGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[31]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +2783,7 @@ func (x *SweepGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepGroup.ProtoReflect.Descriptor instead.
 func (*SweepGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{31}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SweepGroup) GetTags() []string {
@@ -2751,7 +2820,7 @@ type ListSeriesRequest struct {
 
 func (x *ListSeriesRequest) Reset() {
 	*x = ListSeriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2763,7 +2832,7 @@ func (x *ListSeriesRequest) String() string {
 func (*ListSeriesRequest) ProtoMessage() {}
 
 func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[32]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2776,7 +2845,7 @@ func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesRequest.ProtoReflect.Descriptor instead.
 func (*ListSeriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{32}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListSeriesRequest) GetRead() *Read {
@@ -2872,7 +2941,7 @@ type ListSeriesResponse struct {
 
 func (x *ListSeriesResponse) Reset() {
 	*x = ListSeriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +2953,7 @@ func (x *ListSeriesResponse) String() string {
 func (*ListSeriesResponse) ProtoMessage() {}
 
 func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[33]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +2966,7 @@ func (x *ListSeriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesResponse.ProtoReflect.Descriptor instead.
 func (*ListSeriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{33}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListSeriesResponse) GetItems() []string {
@@ -2918,7 +2987,7 @@ type LatestRequest struct {
 
 func (x *LatestRequest) Reset() {
 	*x = LatestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +2999,7 @@ func (x *LatestRequest) String() string {
 func (*LatestRequest) ProtoMessage() {}
 
 func (x *LatestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[34]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3012,7 @@ func (x *LatestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestRequest.ProtoReflect.Descriptor instead.
 func (*LatestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{34}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LatestRequest) GetRead() *Read {
@@ -2976,7 +3045,7 @@ type LatestResponse struct {
 
 func (x *LatestResponse) Reset() {
 	*x = LatestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3057,7 @@ func (x *LatestResponse) String() string {
 func (*LatestResponse) ProtoMessage() {}
 
 func (x *LatestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[35]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3070,7 @@ func (x *LatestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestResponse.ProtoReflect.Descriptor instead.
 func (*LatestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{35}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LatestResponse) GetSample() *Sample {
@@ -3022,7 +3091,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3034,7 +3103,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[36]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3047,7 +3116,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{36}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Sample) GetSeriesKey() string {
@@ -3087,7 +3156,7 @@ type ShardStatus struct {
 
 func (x *ShardStatus) Reset() {
 	*x = ShardStatus{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3168,7 @@ func (x *ShardStatus) String() string {
 func (*ShardStatus) ProtoMessage() {}
 
 func (x *ShardStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[37]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3181,7 @@ func (x *ShardStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
 func (*ShardStatus) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{37}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ShardStatus) GetShard() uint32 {
@@ -3198,7 +3267,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3279,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[38]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3292,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{38}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReportRequest) GetNode() string {
@@ -3373,7 +3442,7 @@ type Upkeep struct {
 
 func (x *Upkeep) Reset() {
 	*x = Upkeep{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3454,7 @@ func (x *Upkeep) String() string {
 func (*Upkeep) ProtoMessage() {}
 
 func (x *Upkeep) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[39]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3467,7 @@ func (x *Upkeep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upkeep.ProtoReflect.Descriptor instead.
 func (*Upkeep) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{39}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Upkeep) GetSealedFiles() int64 {
@@ -3448,7 +3517,7 @@ type Relocation struct {
 
 func (x *Relocation) Reset() {
 	*x = Relocation{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3529,7 @@ func (x *Relocation) String() string {
 func (*Relocation) ProtoMessage() {}
 
 func (x *Relocation) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[40]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3542,7 @@ func (x *Relocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relocation.ProtoReflect.Descriptor instead.
 func (*Relocation) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{40}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Relocation) GetNode() string {
@@ -3508,7 +3577,7 @@ type CorruptReplica struct {
 
 func (x *CorruptReplica) Reset() {
 	*x = CorruptReplica{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3520,7 +3589,7 @@ func (x *CorruptReplica) String() string {
 func (*CorruptReplica) ProtoMessage() {}
 
 func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[41]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3533,7 +3602,7 @@ func (x *CorruptReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CorruptReplica.ProtoReflect.Descriptor instead.
 func (*CorruptReplica) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{41}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CorruptReplica) GetMeta() bool {
@@ -3568,7 +3637,7 @@ type SettledGroup struct {
 
 func (x *SettledGroup) Reset() {
 	*x = SettledGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3649,7 @@ func (x *SettledGroup) String() string {
 func (*SettledGroup) ProtoMessage() {}
 
 func (x *SettledGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[42]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3662,7 @@ func (x *SettledGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettledGroup.ProtoReflect.Descriptor instead.
 func (*SettledGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{42}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SettledGroup) GetMeta() bool {
@@ -3632,7 +3701,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3644,7 +3713,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[43]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3657,7 +3726,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{43}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReportResponse) GetState() []byte {
@@ -3718,7 +3787,7 @@ type ProposeMetaRequest struct {
 
 func (x *ProposeMetaRequest) Reset() {
 	*x = ProposeMetaRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3730,7 +3799,7 @@ func (x *ProposeMetaRequest) String() string {
 func (*ProposeMetaRequest) ProtoMessage() {}
 
 func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[44]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3743,7 +3812,7 @@ func (x *ProposeMetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaRequest.ProtoReflect.Descriptor instead.
 func (*ProposeMetaRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{44}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ProposeMetaRequest) GetCommand() []byte {
@@ -3762,7 +3831,7 @@ type ProposeMetaResponse struct {
 
 func (x *ProposeMetaResponse) Reset() {
 	*x = ProposeMetaResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3774,7 +3843,7 @@ func (x *ProposeMetaResponse) String() string {
 func (*ProposeMetaResponse) ProtoMessage() {}
 
 func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[45]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3787,7 +3856,7 @@ func (x *ProposeMetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeMetaResponse.ProtoReflect.Descriptor instead.
 func (*ProposeMetaResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{45}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ProposeMetaResponse) GetOutcome() []byte {
@@ -3805,7 +3874,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3817,7 +3886,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[46]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3830,7 +3899,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{46}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
 }
 
 type ReportsResponse struct {
@@ -3842,7 +3911,7 @@ type ReportsResponse struct {
 
 func (x *ReportsResponse) Reset() {
 	*x = ReportsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3923,7 @@ func (x *ReportsResponse) String() string {
 func (*ReportsResponse) ProtoMessage() {}
 
 func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[47]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3936,7 @@ func (x *ReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsResponse.ProtoReflect.Descriptor instead.
 func (*ReportsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{47}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReportsResponse) GetReports() []*HeardReport {
@@ -3896,7 +3965,7 @@ type HeardReport struct {
 
 func (x *HeardReport) Reset() {
 	*x = HeardReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3977,7 @@ func (x *HeardReport) String() string {
 func (*HeardReport) ProtoMessage() {}
 
 func (x *HeardReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[48]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3990,7 @@ func (x *HeardReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeardReport.ProtoReflect.Descriptor instead.
 func (*HeardReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{48}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *HeardReport) GetNode() string {
@@ -4009,7 +4078,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4090,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[49]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4103,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{49}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
 }
 
 type ShardsResponse struct {
@@ -4046,7 +4115,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4127,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[50]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4140,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{50}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ShardsResponse) GetShards() []*ShardStatus {
@@ -4089,7 +4158,7 @@ type FlushRequest struct {
 
 func (x *FlushRequest) Reset() {
 	*x = FlushRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4170,7 @@ func (x *FlushRequest) String() string {
 func (*FlushRequest) ProtoMessage() {}
 
 func (x *FlushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[51]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4183,7 @@ func (x *FlushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushRequest.ProtoReflect.Descriptor instead.
 func (*FlushRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{51}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
 }
 
 type FlushResponse struct {
@@ -4125,7 +4194,7 @@ type FlushResponse struct {
 
 func (x *FlushResponse) Reset() {
 	*x = FlushResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4137,7 +4206,7 @@ func (x *FlushResponse) String() string {
 func (*FlushResponse) ProtoMessage() {}
 
 func (x *FlushResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[52]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4150,7 +4219,7 @@ func (x *FlushResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushResponse.ProtoReflect.Descriptor instead.
 func (*FlushResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{52}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
 }
 
 type DigestRequest struct {
@@ -4164,7 +4233,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4245,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[53]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4258,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{53}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DigestRequest) GetShard() uint32 {
@@ -4225,7 +4294,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4306,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[54]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4319,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{54}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DigestResponse) GetIndex() uint64 {
@@ -4291,7 +4360,7 @@ type DayDigest struct {
 
 func (x *DayDigest) Reset() {
 	*x = DayDigest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4372,7 @@ func (x *DayDigest) String() string {
 func (*DayDigest) ProtoMessage() {}
 
 func (x *DayDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[55]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4385,7 @@ func (x *DayDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayDigest.ProtoReflect.Descriptor instead.
 func (*DayDigest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{55}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DayDigest) GetDay() int64 {
@@ -4341,7 +4410,7 @@ type QueriesRequest struct {
 
 func (x *QueriesRequest) Reset() {
 	*x = QueriesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4353,7 +4422,7 @@ func (x *QueriesRequest) String() string {
 func (*QueriesRequest) ProtoMessage() {}
 
 func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[56]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4366,7 +4435,7 @@ func (x *QueriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesRequest.ProtoReflect.Descriptor instead.
 func (*QueriesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{56}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
 }
 
 type QueriesResponse struct {
@@ -4380,7 +4449,7 @@ type QueriesResponse struct {
 
 func (x *QueriesResponse) Reset() {
 	*x = QueriesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4461,7 @@ func (x *QueriesResponse) String() string {
 func (*QueriesResponse) ProtoMessage() {}
 
 func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[57]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4474,7 @@ func (x *QueriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueriesResponse.ProtoReflect.Descriptor instead.
 func (*QueriesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{57}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *QueriesResponse) GetRunning() []*WatchedQuery {
@@ -4448,7 +4517,7 @@ type WatchedQuery struct {
 
 func (x *WatchedQuery) Reset() {
 	*x = WatchedQuery{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4529,7 @@ func (x *WatchedQuery) String() string {
 func (*WatchedQuery) ProtoMessage() {}
 
 func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[58]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4542,7 @@ func (x *WatchedQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedQuery.ProtoReflect.Descriptor instead.
 func (*WatchedQuery) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{58}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WatchedQuery) GetId() string {
@@ -4562,7 +4631,7 @@ type QueryTotal struct {
 
 func (x *QueryTotal) Reset() {
 	*x = QueryTotal{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4643,7 @@ func (x *QueryTotal) String() string {
 func (*QueryTotal) ProtoMessage() {}
 
 func (x *QueryTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[59]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4656,7 @@ func (x *QueryTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryTotal.ProtoReflect.Descriptor instead.
 func (*QueryTotal) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{59}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *QueryTotal) GetRoute() string {
@@ -4648,7 +4717,7 @@ type EndQueryRequest struct {
 
 func (x *EndQueryRequest) Reset() {
 	*x = EndQueryRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4660,7 +4729,7 @@ func (x *EndQueryRequest) String() string {
 func (*EndQueryRequest) ProtoMessage() {}
 
 func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[60]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4673,7 +4742,7 @@ func (x *EndQueryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryRequest.ProtoReflect.Descriptor instead.
 func (*EndQueryRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{60}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EndQueryRequest) GetId() string {
@@ -4692,7 +4761,7 @@ type EndQueryResponse struct {
 
 func (x *EndQueryResponse) Reset() {
 	*x = EndQueryResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4704,7 +4773,7 @@ func (x *EndQueryResponse) String() string {
 func (*EndQueryResponse) ProtoMessage() {}
 
 func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[61]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4717,7 +4786,7 @@ func (x *EndQueryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQueryResponse.ProtoReflect.Descriptor instead.
 func (*EndQueryResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{61}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *EndQueryResponse) GetEnded() uint32 {
@@ -4735,7 +4804,7 @@ type RulesRequest struct {
 
 func (x *RulesRequest) Reset() {
 	*x = RulesRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4816,7 @@ func (x *RulesRequest) String() string {
 func (*RulesRequest) ProtoMessage() {}
 
 func (x *RulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[62]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4829,7 @@ func (x *RulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesRequest.ProtoReflect.Descriptor instead.
 func (*RulesRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{62}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
 }
 
 // RulesResponse is rule.Report.
@@ -4775,7 +4844,7 @@ type RulesResponse struct {
 
 func (x *RulesResponse) Reset() {
 	*x = RulesResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +4856,7 @@ func (x *RulesResponse) String() string {
 func (*RulesResponse) ProtoMessage() {}
 
 func (x *RulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[63]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +4869,7 @@ func (x *RulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesResponse.ProtoReflect.Descriptor instead.
 func (*RulesResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{63}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RulesResponse) GetGroups() []*RuleGroup {
@@ -4844,7 +4913,7 @@ type RuleGroup struct {
 
 func (x *RuleGroup) Reset() {
 	*x = RuleGroup{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4856,7 +4925,7 @@ func (x *RuleGroup) String() string {
 func (*RuleGroup) ProtoMessage() {}
 
 func (x *RuleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[64]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4869,7 +4938,7 @@ func (x *RuleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleGroup.ProtoReflect.Descriptor instead.
 func (*RuleGroup) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{64}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RuleGroup) GetFile() string {
@@ -4970,7 +5039,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4982,7 +5051,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[65]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4995,7 +5064,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{65}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Rule) GetRecord() string {
@@ -5099,7 +5168,7 @@ type Alert struct {
 
 func (x *Alert) Reset() {
 	*x = Alert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5111,7 +5180,7 @@ func (x *Alert) String() string {
 func (*Alert) ProtoMessage() {}
 
 func (x *Alert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[66]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5124,7 +5193,7 @@ func (x *Alert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alert.ProtoReflect.Descriptor instead.
 func (*Alert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{66}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Alert) GetLabels() map[string]string {
@@ -5191,7 +5260,7 @@ type TargetsRequest struct {
 
 func (x *TargetsRequest) Reset() {
 	*x = TargetsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5272,7 @@ func (x *TargetsRequest) String() string {
 func (*TargetsRequest) ProtoMessage() {}
 
 func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[67]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5285,7 @@ func (x *TargetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsRequest.ProtoReflect.Descriptor instead.
 func (*TargetsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{67}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
 }
 
 // TargetsResponse is target.Report.
@@ -5232,7 +5301,7 @@ type TargetsResponse struct {
 
 func (x *TargetsResponse) Reset() {
 	*x = TargetsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5244,7 +5313,7 @@ func (x *TargetsResponse) String() string {
 func (*TargetsResponse) ProtoMessage() {}
 
 func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[68]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5257,7 +5326,7 @@ func (x *TargetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetsResponse.ProtoReflect.Descriptor instead.
 func (*TargetsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{68}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TargetsResponse) GetActive() []*Target {
@@ -5308,7 +5377,7 @@ type Destination struct {
 
 func (x *Destination) Reset() {
 	*x = Destination{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5320,7 +5389,7 @@ func (x *Destination) String() string {
 func (*Destination) ProtoMessage() {}
 
 func (x *Destination) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[69]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5333,7 +5402,7 @@ func (x *Destination) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destination.ProtoReflect.Descriptor instead.
 func (*Destination) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{69}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Destination) GetName() string {
@@ -5425,7 +5494,7 @@ type SendingLoss struct {
 
 func (x *SendingLoss) Reset() {
 	*x = SendingLoss{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5437,7 +5506,7 @@ func (x *SendingLoss) String() string {
 func (*SendingLoss) ProtoMessage() {}
 
 func (x *SendingLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[70]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5450,7 +5519,7 @@ func (x *SendingLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendingLoss.ProtoReflect.Descriptor instead.
 func (*SendingLoss) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{70}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SendingLoss) GetSamples() uint64 {
@@ -5496,7 +5565,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5508,7 +5577,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[71]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5521,7 +5590,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{71}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Target) GetJob() string {
@@ -5625,7 +5694,7 @@ type DroppedTarget struct {
 
 func (x *DroppedTarget) Reset() {
 	*x = DroppedTarget{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +5706,7 @@ func (x *DroppedTarget) String() string {
 func (*DroppedTarget) ProtoMessage() {}
 
 func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[72]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +5719,7 @@ func (x *DroppedTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedTarget.ProtoReflect.Descriptor instead.
 func (*DroppedTarget) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{72}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DroppedTarget) GetJob() string {
@@ -5677,7 +5746,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5689,7 +5758,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[73]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5702,7 +5771,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{73}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *OwnershipRequest) GetKnown() []uint64 {
@@ -5728,7 +5797,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5740,7 +5809,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[74]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5753,7 +5822,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{74}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *OwnershipResponse) GetReports() []*OwnershipReport {
@@ -5798,7 +5867,7 @@ type OwnershipReport struct {
 
 func (x *OwnershipReport) Reset() {
 	*x = OwnershipReport{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5810,7 +5879,7 @@ func (x *OwnershipReport) String() string {
 func (*OwnershipReport) ProtoMessage() {}
 
 func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[75]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5823,7 +5892,7 @@ func (x *OwnershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipReport.ProtoReflect.Descriptor instead.
 func (*OwnershipReport) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{75}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *OwnershipReport) GetNode() string {
@@ -6021,7 +6090,7 @@ type ConfigFailure struct {
 
 func (x *ConfigFailure) Reset() {
 	*x = ConfigFailure{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6102,7 @@ func (x *ConfigFailure) String() string {
 func (*ConfigFailure) ProtoMessage() {}
 
 func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[76]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6115,7 @@ func (x *ConfigFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigFailure.ProtoReflect.Descriptor instead.
 func (*ConfigFailure) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{76}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ConfigFailure) GetPart() string {
@@ -6086,7 +6155,7 @@ type TaskIDs struct {
 
 func (x *TaskIDs) Reset() {
 	*x = TaskIDs{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6098,7 +6167,7 @@ func (x *TaskIDs) String() string {
 func (*TaskIDs) ProtoMessage() {}
 
 func (x *TaskIDs) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[77]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6111,7 +6180,7 @@ func (x *TaskIDs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskIDs.ProtoReflect.Descriptor instead.
 func (*TaskIDs) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{77}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *TaskIDs) GetIds() []uint64 {
@@ -6133,7 +6202,7 @@ type TestAlertRequest struct {
 
 func (x *TestAlertRequest) Reset() {
 	*x = TestAlertRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6145,7 +6214,7 @@ func (x *TestAlertRequest) String() string {
 func (*TestAlertRequest) ProtoMessage() {}
 
 func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[78]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6158,7 +6227,7 @@ func (x *TestAlertRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertRequest.ProtoReflect.Descriptor instead.
 func (*TestAlertRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{78}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TestAlertRequest) GetSkipDirect() bool {
@@ -6191,7 +6260,7 @@ type TestAlertResponse struct {
 
 func (x *TestAlertResponse) Reset() {
 	*x = TestAlertResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6203,7 +6272,7 @@ func (x *TestAlertResponse) String() string {
 func (*TestAlertResponse) ProtoMessage() {}
 
 func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[79]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6216,7 +6285,7 @@ func (x *TestAlertResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResponse.ProtoReflect.Descriptor instead.
 func (*TestAlertResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{79}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TestAlertResponse) GetResults() []*TestAlertResult {
@@ -6236,7 +6305,7 @@ type TestAlertResult struct {
 
 func (x *TestAlertResult) Reset() {
 	*x = TestAlertResult{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6248,7 +6317,7 @@ func (x *TestAlertResult) String() string {
 func (*TestAlertResult) ProtoMessage() {}
 
 func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[80]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6261,7 +6330,7 @@ func (x *TestAlertResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestAlertResult.ProtoReflect.Descriptor instead.
 func (*TestAlertResult) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{80}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TestAlertResult) GetReceiver() string {
@@ -6286,7 +6355,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6298,7 +6367,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[81]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6311,7 +6380,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{81}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{82}
 }
 
 type MetricsResponse struct {
@@ -6323,7 +6392,7 @@ type MetricsResponse struct {
 
 func (x *MetricsResponse) Reset() {
 	*x = MetricsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6335,7 +6404,7 @@ func (x *MetricsResponse) String() string {
 func (*MetricsResponse) ProtoMessage() {}
 
 func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[82]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6348,7 +6417,7 @@ func (x *MetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsResponse.ProtoReflect.Descriptor instead.
 func (*MetricsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{82}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MetricsResponse) GetText() []byte {
@@ -6367,7 +6436,7 @@ type AlertsRequest struct {
 
 func (x *AlertsRequest) Reset() {
 	*x = AlertsRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6379,7 +6448,7 @@ func (x *AlertsRequest) String() string {
 func (*AlertsRequest) ProtoMessage() {}
 
 func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[83]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6392,7 +6461,7 @@ func (x *AlertsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsRequest.ProtoReflect.Descriptor instead.
 func (*AlertsRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{83}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AlertsRequest) GetKnown() []uint64 {
@@ -6411,7 +6480,7 @@ type AlertsResponse struct {
 
 func (x *AlertsResponse) Reset() {
 	*x = AlertsResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6423,7 +6492,7 @@ func (x *AlertsResponse) String() string {
 func (*AlertsResponse) ProtoMessage() {}
 
 func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[84]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6436,7 +6505,7 @@ func (x *AlertsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertsResponse.ProtoReflect.Descriptor instead.
 func (*AlertsResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{84}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AlertsResponse) GetSnapshots() []*AlertSnapshot {
@@ -6460,7 +6529,7 @@ type AlertSnapshot struct {
 
 func (x *AlertSnapshot) Reset() {
 	*x = AlertSnapshot{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6541,7 @@ func (x *AlertSnapshot) String() string {
 func (*AlertSnapshot) ProtoMessage() {}
 
 func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[85]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6554,7 @@ func (x *AlertSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertSnapshot.ProtoReflect.Descriptor instead.
 func (*AlertSnapshot) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{85}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AlertSnapshot) GetSource() uint64 {
@@ -6539,7 +6608,7 @@ type RoutedAlert struct {
 
 func (x *RoutedAlert) Reset() {
 	*x = RoutedAlert{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6551,7 +6620,7 @@ func (x *RoutedAlert) String() string {
 func (*RoutedAlert) ProtoMessage() {}
 
 func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[86]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6564,7 +6633,7 @@ func (x *RoutedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutedAlert.ProtoReflect.Descriptor instead.
 func (*RoutedAlert) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{86}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RoutedAlert) GetLabels() map[string]string {
@@ -6627,7 +6696,7 @@ type OutboxRequest struct {
 
 func (x *OutboxRequest) Reset() {
 	*x = OutboxRequest{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6639,7 +6708,7 @@ func (x *OutboxRequest) String() string {
 func (*OutboxRequest) ProtoMessage() {}
 
 func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[87]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6652,7 +6721,7 @@ func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRequest.ProtoReflect.Descriptor instead.
 func (*OutboxRequest) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{87}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *OutboxRequest) GetShard() uint32 {
@@ -6689,7 +6758,7 @@ type OutboxResponse struct {
 
 func (x *OutboxResponse) Reset() {
 	*x = OutboxResponse{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6701,7 +6770,7 @@ func (x *OutboxResponse) String() string {
 func (*OutboxResponse) ProtoMessage() {}
 
 func (x *OutboxResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[88]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6714,7 +6783,7 @@ func (x *OutboxResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxResponse.ProtoReflect.Descriptor instead.
 func (*OutboxResponse) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{88}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *OutboxResponse) GetHasReplica() bool {
@@ -6757,7 +6826,7 @@ type OutboxRecord struct {
 
 func (x *OutboxRecord) Reset() {
 	*x = OutboxRecord{}
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6769,7 +6838,7 @@ func (x *OutboxRecord) String() string {
 func (*OutboxRecord) ProtoMessage() {}
 
 func (x *OutboxRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[89]
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6782,7 +6851,7 @@ func (x *OutboxRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRecord.ProtoReflect.Descriptor instead.
 func (*OutboxRecord) Descriptor() ([]byte, []int) {
-	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{89}
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *OutboxRecord) GetFrom() uint64 {
@@ -6861,7 +6930,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\x8e\x04\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xd8\x04\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -6880,7 +6949,12 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
 	"\x06groups\x18\x0e \x03(\tR\x06groups\x12\x14\n" +
-	"\x05frame\x18\x0f \x03(\x12R\x05frame\"v\n" +
+	"\x05frame\x18\x0f \x03(\x12R\x05frame\x12H\n" +
+	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffset\"a\n" +
+	"\fWindowOffset\x12\x16\n" +
+	"\x06months\x18\x01 \x01(\x12R\x06months\x12\x16\n" +
+	"\x06micros\x18\x02 \x01(\x12R\x06micros\x12!\n" +
+	"\fwindow_width\x18\x03 \x01(\x12R\vwindowWidth\"v\n" +
 	"\x04Hold\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x12R\x03now\x12*\n" +
@@ -7494,7 +7568,7 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
 	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
@@ -7507,231 +7581,233 @@ var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
 	(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
 	(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
 	(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
-	(*Hold)(nil),                 // 11: raftmetrics.worker.v1.Hold
-	(*Calendar)(nil),             // 12: raftmetrics.worker.v1.Calendar
-	(*Narrowing)(nil),            // 13: raftmetrics.worker.v1.Narrowing
-	(*PartialsRequest)(nil),      // 14: raftmetrics.worker.v1.PartialsRequest
-	(*PartialsResponse)(nil),     // 15: raftmetrics.worker.v1.PartialsResponse
-	(*Table)(nil),                // 16: raftmetrics.worker.v1.Table
-	(*Timelines)(nil),            // 17: raftmetrics.worker.v1.Timelines
-	(*Edge)(nil),                 // 18: raftmetrics.worker.v1.Edge
-	(*Holding)(nil),              // 19: raftmetrics.worker.v1.Holding
-	(*Details)(nil),              // 20: raftmetrics.worker.v1.Details
-	(*Selector)(nil),             // 21: raftmetrics.worker.v1.Selector
-	(*SamplesRequest)(nil),       // 22: raftmetrics.worker.v1.SamplesRequest
-	(*PlanPageRequest)(nil),      // 23: raftmetrics.worker.v1.PlanPageRequest
-	(*PlanPageResponse)(nil),     // 24: raftmetrics.worker.v1.PlanPageResponse
-	(*SamplesResponse)(nil),      // 25: raftmetrics.worker.v1.SamplesResponse
-	(*SampleSeries)(nil),         // 26: raftmetrics.worker.v1.SampleSeries
-	(*SampleColumn)(nil),         // 27: raftmetrics.worker.v1.SampleColumn
-	(*SweepRequest)(nil),         // 28: raftmetrics.worker.v1.SweepRequest
-	(*SweepPart)(nil),            // 29: raftmetrics.worker.v1.SweepPart
-	(*SweepResponse)(nil),        // 30: raftmetrics.worker.v1.SweepResponse
-	(*SweepTable)(nil),           // 31: raftmetrics.worker.v1.SweepTable
-	(*SweepGroup)(nil),           // 32: raftmetrics.worker.v1.SweepGroup
-	(*ListSeriesRequest)(nil),    // 33: raftmetrics.worker.v1.ListSeriesRequest
-	(*ListSeriesResponse)(nil),   // 34: raftmetrics.worker.v1.ListSeriesResponse
-	(*LatestRequest)(nil),        // 35: raftmetrics.worker.v1.LatestRequest
-	(*LatestResponse)(nil),       // 36: raftmetrics.worker.v1.LatestResponse
-	(*Sample)(nil),               // 37: raftmetrics.worker.v1.Sample
-	(*ShardStatus)(nil),          // 38: raftmetrics.worker.v1.ShardStatus
-	(*ReportRequest)(nil),        // 39: raftmetrics.worker.v1.ReportRequest
-	(*Upkeep)(nil),               // 40: raftmetrics.worker.v1.Upkeep
-	(*Relocation)(nil),           // 41: raftmetrics.worker.v1.Relocation
-	(*CorruptReplica)(nil),       // 42: raftmetrics.worker.v1.CorruptReplica
-	(*SettledGroup)(nil),         // 43: raftmetrics.worker.v1.SettledGroup
-	(*ReportResponse)(nil),       // 44: raftmetrics.worker.v1.ReportResponse
-	(*ProposeMetaRequest)(nil),   // 45: raftmetrics.worker.v1.ProposeMetaRequest
-	(*ProposeMetaResponse)(nil),  // 46: raftmetrics.worker.v1.ProposeMetaResponse
-	(*ReportsRequest)(nil),       // 47: raftmetrics.worker.v1.ReportsRequest
-	(*ReportsResponse)(nil),      // 48: raftmetrics.worker.v1.ReportsResponse
-	(*HeardReport)(nil),          // 49: raftmetrics.worker.v1.HeardReport
-	(*ShardsRequest)(nil),        // 50: raftmetrics.worker.v1.ShardsRequest
-	(*ShardsResponse)(nil),       // 51: raftmetrics.worker.v1.ShardsResponse
-	(*FlushRequest)(nil),         // 52: raftmetrics.worker.v1.FlushRequest
-	(*FlushResponse)(nil),        // 53: raftmetrics.worker.v1.FlushResponse
-	(*DigestRequest)(nil),        // 54: raftmetrics.worker.v1.DigestRequest
-	(*DigestResponse)(nil),       // 55: raftmetrics.worker.v1.DigestResponse
-	(*DayDigest)(nil),            // 56: raftmetrics.worker.v1.DayDigest
-	(*QueriesRequest)(nil),       // 57: raftmetrics.worker.v1.QueriesRequest
-	(*QueriesResponse)(nil),      // 58: raftmetrics.worker.v1.QueriesResponse
-	(*WatchedQuery)(nil),         // 59: raftmetrics.worker.v1.WatchedQuery
-	(*QueryTotal)(nil),           // 60: raftmetrics.worker.v1.QueryTotal
-	(*EndQueryRequest)(nil),      // 61: raftmetrics.worker.v1.EndQueryRequest
-	(*EndQueryResponse)(nil),     // 62: raftmetrics.worker.v1.EndQueryResponse
-	(*RulesRequest)(nil),         // 63: raftmetrics.worker.v1.RulesRequest
-	(*RulesResponse)(nil),        // 64: raftmetrics.worker.v1.RulesResponse
-	(*RuleGroup)(nil),            // 65: raftmetrics.worker.v1.RuleGroup
-	(*Rule)(nil),                 // 66: raftmetrics.worker.v1.Rule
-	(*Alert)(nil),                // 67: raftmetrics.worker.v1.Alert
-	(*TargetsRequest)(nil),       // 68: raftmetrics.worker.v1.TargetsRequest
-	(*TargetsResponse)(nil),      // 69: raftmetrics.worker.v1.TargetsResponse
-	(*Destination)(nil),          // 70: raftmetrics.worker.v1.Destination
-	(*SendingLoss)(nil),          // 71: raftmetrics.worker.v1.SendingLoss
-	(*Target)(nil),               // 72: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 73: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 74: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 75: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 76: raftmetrics.worker.v1.OwnershipReport
-	(*ConfigFailure)(nil),        // 77: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 78: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 79: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 80: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 81: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 82: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 83: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 84: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 85: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 86: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 87: raftmetrics.worker.v1.RoutedAlert
-	(*OutboxRequest)(nil),        // 88: raftmetrics.worker.v1.OutboxRequest
-	(*OutboxResponse)(nil),       // 89: raftmetrics.worker.v1.OutboxResponse
-	(*OutboxRecord)(nil),         // 90: raftmetrics.worker.v1.OutboxRecord
-	nil,                          // 91: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 92: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 93: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 94: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 95: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 96: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 97: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 98: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 99: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 100: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 101: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 102: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 103: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 104: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(*WindowOffset)(nil),         // 11: raftmetrics.worker.v1.WindowOffset
+	(*Hold)(nil),                 // 12: raftmetrics.worker.v1.Hold
+	(*Calendar)(nil),             // 13: raftmetrics.worker.v1.Calendar
+	(*Narrowing)(nil),            // 14: raftmetrics.worker.v1.Narrowing
+	(*PartialsRequest)(nil),      // 15: raftmetrics.worker.v1.PartialsRequest
+	(*PartialsResponse)(nil),     // 16: raftmetrics.worker.v1.PartialsResponse
+	(*Table)(nil),                // 17: raftmetrics.worker.v1.Table
+	(*Timelines)(nil),            // 18: raftmetrics.worker.v1.Timelines
+	(*Edge)(nil),                 // 19: raftmetrics.worker.v1.Edge
+	(*Holding)(nil),              // 20: raftmetrics.worker.v1.Holding
+	(*Details)(nil),              // 21: raftmetrics.worker.v1.Details
+	(*Selector)(nil),             // 22: raftmetrics.worker.v1.Selector
+	(*SamplesRequest)(nil),       // 23: raftmetrics.worker.v1.SamplesRequest
+	(*PlanPageRequest)(nil),      // 24: raftmetrics.worker.v1.PlanPageRequest
+	(*PlanPageResponse)(nil),     // 25: raftmetrics.worker.v1.PlanPageResponse
+	(*SamplesResponse)(nil),      // 26: raftmetrics.worker.v1.SamplesResponse
+	(*SampleSeries)(nil),         // 27: raftmetrics.worker.v1.SampleSeries
+	(*SampleColumn)(nil),         // 28: raftmetrics.worker.v1.SampleColumn
+	(*SweepRequest)(nil),         // 29: raftmetrics.worker.v1.SweepRequest
+	(*SweepPart)(nil),            // 30: raftmetrics.worker.v1.SweepPart
+	(*SweepResponse)(nil),        // 31: raftmetrics.worker.v1.SweepResponse
+	(*SweepTable)(nil),           // 32: raftmetrics.worker.v1.SweepTable
+	(*SweepGroup)(nil),           // 33: raftmetrics.worker.v1.SweepGroup
+	(*ListSeriesRequest)(nil),    // 34: raftmetrics.worker.v1.ListSeriesRequest
+	(*ListSeriesResponse)(nil),   // 35: raftmetrics.worker.v1.ListSeriesResponse
+	(*LatestRequest)(nil),        // 36: raftmetrics.worker.v1.LatestRequest
+	(*LatestResponse)(nil),       // 37: raftmetrics.worker.v1.LatestResponse
+	(*Sample)(nil),               // 38: raftmetrics.worker.v1.Sample
+	(*ShardStatus)(nil),          // 39: raftmetrics.worker.v1.ShardStatus
+	(*ReportRequest)(nil),        // 40: raftmetrics.worker.v1.ReportRequest
+	(*Upkeep)(nil),               // 41: raftmetrics.worker.v1.Upkeep
+	(*Relocation)(nil),           // 42: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),       // 43: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),         // 44: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),       // 45: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),   // 46: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),  // 47: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),       // 48: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),      // 49: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),          // 50: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),        // 51: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),       // 52: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),         // 53: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),        // 54: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),        // 55: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),       // 56: raftmetrics.worker.v1.DigestResponse
+	(*DayDigest)(nil),            // 57: raftmetrics.worker.v1.DayDigest
+	(*QueriesRequest)(nil),       // 58: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),      // 59: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),         // 60: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),           // 61: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),      // 62: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),     // 63: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),         // 64: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),        // 65: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),            // 66: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                 // 67: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                // 68: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),       // 69: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),      // 70: raftmetrics.worker.v1.TargetsResponse
+	(*Destination)(nil),          // 71: raftmetrics.worker.v1.Destination
+	(*SendingLoss)(nil),          // 72: raftmetrics.worker.v1.SendingLoss
+	(*Target)(nil),               // 73: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),        // 74: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),     // 75: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),    // 76: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),      // 77: raftmetrics.worker.v1.OwnershipReport
+	(*ConfigFailure)(nil),        // 78: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),              // 79: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),     // 80: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),    // 81: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),      // 82: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),       // 83: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),      // 84: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),        // 85: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),       // 86: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),        // 87: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),          // 88: raftmetrics.worker.v1.RoutedAlert
+	(*OutboxRequest)(nil),        // 89: raftmetrics.worker.v1.OutboxRequest
+	(*OutboxResponse)(nil),       // 90: raftmetrics.worker.v1.OutboxResponse
+	(*OutboxRecord)(nil),         // 91: raftmetrics.worker.v1.OutboxRecord
+	nil,                          // 92: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                          // 93: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                          // 94: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                          // 95: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                          // 96: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                          // 97: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                          // 98: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                          // 99: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                          // 100: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                          // 101: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                          // 102: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                          // 103: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                          // 104: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                          // 105: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,   // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
 	0,   // 1: raftmetrics.worker.v1.Fault.outcome:type_name -> raftmetrics.worker.v1.Outcome
 	4,   // 2: raftmetrics.worker.v1.Read.archive:type_name -> raftmetrics.worker.v1.ArchiveView
 	5,   // 3: raftmetrics.worker.v1.ArchiveView.versions:type_name -> raftmetrics.worker.v1.ViewVersion
-	21,  // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
+	22,  // 4: raftmetrics.worker.v1.ArchiveView.tombstones:type_name -> raftmetrics.worker.v1.Selector
 	8,   // 5: raftmetrics.worker.v1.ArchiveView.cutoffs:type_name -> raftmetrics.worker.v1.ViewCutoffs
 	5,   // 6: raftmetrics.worker.v1.ArchiveView.months:type_name -> raftmetrics.worker.v1.ViewVersion
 	5,   // 7: raftmetrics.worker.v1.ReadManifestRequest.version:type_name -> raftmetrics.worker.v1.ViewVersion
 	9,   // 8: raftmetrics.worker.v1.Query.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	13,  // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
-	12,  // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
-	11,  // 11: raftmetrics.worker.v1.Query.hold:type_name -> raftmetrics.worker.v1.Hold
-	3,   // 12: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
-	10,  // 13: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
-	16,  // 14: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
-	20,  // 15: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
-	18,  // 16: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
-	17,  // 17: raftmetrics.worker.v1.Table.timelines:type_name -> raftmetrics.worker.v1.Timelines
-	19,  // 18: raftmetrics.worker.v1.Edge.holding:type_name -> raftmetrics.worker.v1.Holding
-	9,   // 19: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 20: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	21,  // 21: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	3,   // 22: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
-	21,  // 23: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
-	26,  // 24: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	27,  // 25: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,   // 26: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	29,  // 27: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,   // 28: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	31,  // 29: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	32,  // 30: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,   // 31: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 32: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,   // 33: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 34: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 35: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	37,  // 36: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	43,  // 37: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	38,  // 38: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	42,  // 39: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	41,  // 40: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	40,  // 41: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	49,  // 42: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	38,  // 43: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	40,  // 44: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	38,  // 45: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	56,  // 46: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
-	59,  // 47: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	59,  // 48: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	60,  // 49: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	65,  // 50: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	66,  // 51: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	91,  // 52: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	92,  // 53: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	67,  // 54: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	93,  // 55: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	94,  // 56: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	72,  // 57: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	73,  // 58: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	95,  // 59: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	70,  // 60: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
-	71,  // 61: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	96,  // 62: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	97,  // 63: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	98,  // 64: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	76,  // 65: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	99,  // 66: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	78,  // 67: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	100, // 68: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	77,  // 69: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	101, // 70: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	71,  // 71: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	81,  // 72: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,   // 73: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	86,  // 74: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	87,  // 75: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	102, // 76: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	103, // 77: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	104, // 78: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	90,  // 79: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
-	14,  // 80: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	22,  // 81: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	23,  // 82: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	28,  // 83: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	35,  // 84: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	33,  // 85: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	39,  // 86: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	45,  // 87: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	47,  // 88: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	50,  // 89: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	52,  // 90: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	54,  // 91: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	57,  // 92: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,   // 93: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	61,  // 94: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	63,  // 95: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	68,  // 96: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	82,  // 97: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	74,  // 98: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	79,  // 99: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	84,  // 100: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	88,  // 101: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
-	15,  // 102: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	25,  // 103: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	24,  // 104: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	30,  // 105: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	36,  // 106: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	34,  // 107: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	44,  // 108: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	46,  // 109: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	48,  // 110: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	51,  // 111: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	53,  // 112: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	55,  // 113: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	58,  // 114: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,   // 115: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	62,  // 116: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	64,  // 117: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	69,  // 118: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	83,  // 119: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	75,  // 120: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	80,  // 121: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	85,  // 122: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	89,  // 123: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
-	102, // [102:124] is the sub-list for method output_type
-	80,  // [80:102] is the sub-list for method input_type
-	80,  // [80:80] is the sub-list for extension type_name
-	80,  // [80:80] is the sub-list for extension extendee
-	0,   // [0:80] is the sub-list for field type_name
+	14,  // 9: raftmetrics.worker.v1.Query.narrowing:type_name -> raftmetrics.worker.v1.Narrowing
+	13,  // 10: raftmetrics.worker.v1.Query.calendar:type_name -> raftmetrics.worker.v1.Calendar
+	12,  // 11: raftmetrics.worker.v1.Query.hold:type_name -> raftmetrics.worker.v1.Hold
+	11,  // 12: raftmetrics.worker.v1.Query.window_offset:type_name -> raftmetrics.worker.v1.WindowOffset
+	3,   // 13: raftmetrics.worker.v1.PartialsRequest.read:type_name -> raftmetrics.worker.v1.Read
+	10,  // 14: raftmetrics.worker.v1.PartialsRequest.query:type_name -> raftmetrics.worker.v1.Query
+	17,  // 15: raftmetrics.worker.v1.PartialsResponse.table:type_name -> raftmetrics.worker.v1.Table
+	21,  // 16: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
+	19,  // 17: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
+	18,  // 18: raftmetrics.worker.v1.Table.timelines:type_name -> raftmetrics.worker.v1.Timelines
+	20,  // 19: raftmetrics.worker.v1.Edge.holding:type_name -> raftmetrics.worker.v1.Holding
+	9,   // 20: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 21: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	22,  // 22: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	3,   // 23: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
+	22,  // 24: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
+	27,  // 25: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	28,  // 26: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,   // 27: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	30,  // 28: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,   // 29: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	32,  // 30: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	33,  // 31: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,   // 32: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 33: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,   // 34: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 35: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 36: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	38,  // 37: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	44,  // 38: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	39,  // 39: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	43,  // 40: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	42,  // 41: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	41,  // 42: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	50,  // 43: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	39,  // 44: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	41,  // 45: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	39,  // 46: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	57,  // 47: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
+	60,  // 48: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	60,  // 49: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	61,  // 50: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	66,  // 51: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	67,  // 52: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	92,  // 53: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	93,  // 54: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	68,  // 55: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	94,  // 56: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	95,  // 57: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	73,  // 58: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	74,  // 59: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	96,  // 60: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	71,  // 61: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
+	72,  // 62: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	97,  // 63: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	98,  // 64: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	99,  // 65: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	77,  // 66: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	100, // 67: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	79,  // 68: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	101, // 69: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	78,  // 70: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	102, // 71: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	72,  // 72: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	82,  // 73: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,   // 74: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	87,  // 75: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	88,  // 76: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	103, // 77: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	104, // 78: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	105, // 79: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	91,  // 80: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
+	15,  // 81: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	23,  // 82: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	24,  // 83: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	29,  // 84: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	36,  // 85: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	34,  // 86: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	40,  // 87: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	46,  // 88: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	48,  // 89: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	51,  // 90: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	53,  // 91: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	55,  // 92: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	58,  // 93: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,   // 94: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	62,  // 95: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	64,  // 96: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	69,  // 97: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	83,  // 98: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	75,  // 99: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	80,  // 100: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	85,  // 101: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	89,  // 102: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
+	16,  // 103: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	26,  // 104: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25,  // 105: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	31,  // 106: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	37,  // 107: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	35,  // 108: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	45,  // 109: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	47,  // 110: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	49,  // 111: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	52,  // 112: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	54,  // 113: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	56,  // 114: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	59,  // 115: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,   // 116: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	63,  // 117: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	65,  // 118: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	70,  // 119: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	84,  // 120: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	76,  // 121: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	81,  // 122: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	86,  // 123: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	90,  // 124: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
+	103, // [103:125] is the sub-list for method output_type
+	81,  // [81:103] is the sub-list for method input_type
+	81,  // [81:81] is the sub-list for extension type_name
+	81,  // [81:81] is the sub-list for extension extendee
+	0,   // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -7741,15 +7817,15 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 	}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[2].OneofWrappers = []any{}
 	file_adapters_rpc_workerpb_worker_proto_msgTypes[7].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[38].OneofWrappers = []any{}
-	file_adapters_rpc_workerpb_worker_proto_msgTypes[48].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[39].OneofWrappers = []any{}
+	file_adapters_rpc_workerpb_worker_proto_msgTypes[49].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   104,
+			NumMessages:   105,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
