@@ -65,5 +65,6 @@ func (s *storage) registerMetrics(t *telemetry.Telemetry) {
 	t.Watch(telemetry.EraseBacklogBytes, func() float64 { return float64(files.Upkeep().EraseBacklogBytes) })
 	t.WatchTotal(telemetry.CacheHits, func() float64 { hits, _, _ := files.CacheUse(); return float64(hits) })
 	t.WatchTotal(telemetry.CacheMisses, func() float64 { _, misses, _ := files.CacheUse(); return float64(misses) })
+	t.WatchTotal(telemetry.CacheReuses, func() float64 { return float64(files.CacheReuses()) })
 	t.Watch(telemetry.CacheBytes, func() float64 { _, _, bytes := files.CacheUse(); return float64(bytes) })
 }

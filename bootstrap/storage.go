@@ -37,6 +37,7 @@ type fileStorage interface {
 	node.Erasure
 	CompactionTotals() duckdb.CompactionTotals
 	CacheUse() (hits, misses uint64, bytes int64)
+	CacheReuses() uint64
 	BadBlocks() []string
 	Upkeep() cluster.Upkeep
 	ReclaimableBytes() int64

@@ -30,6 +30,7 @@ const (
 	StorageFreedBytes       Metric = "raftmetrics_storage_freed_bytes_total"
 	CacheHits               Metric = "raftmetrics_query_cache_hits_total"
 	CacheMisses             Metric = "raftmetrics_query_cache_misses_total"
+	CacheReuses             Metric = "raftmetrics_query_cache_reuses_total"
 
 	TransportSentBytes     Metric = "raftmetrics_transport_sent_bytes_total"
 	TransportSentMessages  Metric = "raftmetrics_transport_sent_messages_total"
@@ -187,6 +188,7 @@ var definitions = map[Metric]definition{
 	StorageFreedBytes: {counter, "Bytes of shard files returned to the file system.", nil, nil},
 	CacheHits:         {counter, "Query cache hits for chunks and rollups of shard files.", nil, nil},
 	CacheMisses:       {counter, "Query cache misses for chunks and rollups of shard files.", nil, nil},
+	CacheReuses:       {counter, "Reads of one selector in one shard that reused an earlier result.", nil, nil},
 
 	TransportSentBytes:     {counter, "Bytes of Raft messages sent, by peer.", []string{"peer"}, nil},
 	TransportSentMessages:  {counter, "Raft messages sent, by peer.", []string{"peer"}, nil},

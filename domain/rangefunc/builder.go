@@ -31,6 +31,14 @@ type Series struct {
 	// Rollups, ascending, replace the samples of their hours, whether or not Columns has these. They are allowed where
 	// Query.UsesRollups is true and Query.SplitsHour is false.
 	Rollups []Rollup
+
+	// Replayed are steps that are not computed, because Builder.Replay has added them. Columns may lack their samples.
+	Replayed Steps
+	// Recorder gets the computed values too. It may be nil.
+	Recorder *Recorder
+	// Middle replaces the samples in its span, and excludes Rollups. NewMiddle has only a span, and is filled. Both may
+	// be nil. They are allowed in a query of one step whose range covers the span, if Function.HasMiddle.
+	Middle, NewMiddle *Middle
 }
 
 // NewBuilder returns a builder for the result of q.
@@ -58,7 +66,12 @@ func Compute(q Query, samples rawdata.Result, ended func() error) (Result, error
 // tags. A long computation stops early if ended returns an error, and returns that error.
 func (b *Builder) Add(part int, s Series, scratch *Scratch, ended func() error) error {
 	b.tables[part].SamplesRead += int64(rawdata.LenOf(s.Columns))
-	return b.add(part, s, Steps{Next: b.query.steps}, scratch, ended)
+	if s.Replayed.First > 0 {
+		if err := b.add(part, s, Steps{Next: s.Replayed.First}, scratch, ended); err != nil {
+			return err
+		}
+	}
+	return b.add(part, s, Steps{First: s.Replayed.Next, Next: b.query.steps}, scratch, ended)
 }
 
 // add adds the values of a series at some steps, for whose ranges it has all samples.
@@ -81,6 +94,13 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 			f = SumOverTime
 		}
 	}
+	if s.NewMiddle != nil {
+		s.NewMiddle.fill(&w.points, p.Function, f != p.Function)
+	}
+	w.omitted = 0
+	if s.Middle != nil {
+		w.omitted = w.insertMiddle(s.Middle)
+	}
 	first, row, err := w.evaluate(&b.query, p, f, steps, ended)
 	if errors.Is(err, errNotFinite) {
 		t.reject()
@@ -97,10 +117,14 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 	}
 	b.tags = p.appendTags(b.tags[:0], s.Tags)
 	g, err := b.group(part, b.tags)
-	if err == nil {
-		g.Add(first, row, p.Aggregation)
+	if err != nil {
+		return err
 	}
-	return err
+	g.Add(first, row, p.Aggregation)
+	if copied := s.Recorder.group(t, b.tags); copied != nil {
+		copied.Add(first, row, p.Aggregation)
+	}
+	return nil
 }
 
 // group returns the group of a part with these tags, which it creates if necessary.

@@ -22,6 +22,7 @@ type window struct {
 	at          int64    // its inclusive end
 	first, next int
 	stride      int // how far next last moved
+	omitted     int // samples in the window that are not among its points, see Middle
 
 	slide   slide
 	events  events

@@ -10,7 +10,7 @@ import (
 
 // value returns the value of the function in the window, and whether it has one.
 func (w *window) value() (v float64, ok bool) {
-	n := w.next - w.first
+	n := w.next - w.first + w.omitted
 	if n == 0 {
 		return 0, false
 	}
@@ -82,7 +82,7 @@ func (w *window) extrapolated() float64 {
 	}
 	firstAt, lastAt := millis(w.times[w.first]), millis(w.times[w.next-1])
 	toStart, toEnd, sampled := seconds(firstAt-(w.at-w.width)), seconds(w.at-lastAt), seconds(lastAt-firstAt)
-	average := sampled / float64(w.next-w.first-1)
+	average := sampled / float64(w.next-w.first+w.omitted-1)
 	far := average * 1.1 // a larger gap means that the series starts or ends inside the range
 	if toStart >= far {
 		toStart = average / 2

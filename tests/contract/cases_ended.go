@@ -23,7 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var historySeed = flag.Uint64("history-seed", 0, "the seed of the random history of ended series")
+var historySeed = flag.Uint64("history-seed", 0, "the seed of the random histories")
 
 // end ends series, of which there must be want.
 func (s *subject) end(id shard.ID, e outbound.Ending, want int) {

@@ -13,7 +13,8 @@ import (
 
 // Options configure the adapter for a case.
 type Options struct {
-	SeriesMax int // series a shard; 0 means the adapter's default
+	SeriesMax  int  // series a shard; 0 means the adapter's default
+	AmpleCache bool // a cache, if there is one, has room for the results of the case's queries
 }
 
 // Node is a storage adapter with its disk, which outlives its stores. It has one store at a time.
@@ -93,6 +94,9 @@ func Run(t *testing.T, f Factory) {
 		{"Listings", testListings},
 		{"Listings with an end", testListingsBefore},
 		{"Advanced queries", testQueries},
+		{"Repeated queries see every change", testRepeated},
+		{"Repeated queries after a snapshot", testRepeatedSnapshot},
+		{"Repeated queries in a random history", testRepeatedHistory},
 		{"Steps that lead into a range", testLeads},
 		{"Windows before a range", testPrevious},
 		{"Gate admits small writes", testGate},

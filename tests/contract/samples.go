@@ -66,6 +66,7 @@ func (d *differential) checkPushdown(r *rapid.T, selectors []rawdata.Selector, a
 		if got[i].Rejected && want[i].Rejected {
 			continue // after any number of samples
 		}
+		want[i].SamplesRead = min(want[i].SamplesRead, got[i].SamplesRead) // A repeated query may read fewer.
 		if !reflect.DeepEqual(got[i], want[i]) {
 			d.Fatalf("part %d: Pushdown has %d groups, want %d with the same values",
 				i, len(got[i].Groups), len(want[i].Groups))

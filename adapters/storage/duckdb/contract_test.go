@@ -125,8 +125,12 @@ func runContract(t *testing.T, name string, options duckdb.Options) {
 		t.Parallel()
 		contract.Run(t, func(tb testing.TB, o contract.Options) contract.Node {
 			tb.Helper()
-			options.SeriesMax, options.MemoryBytesMax = o.SeriesMax, 256<<20
-			return newNode(tb, options)
+			own := options
+			own.SeriesMax, own.MemoryBytesMax = o.SeriesMax, 256<<20
+			if o.AmpleCache && own.CacheBytesMax == tinyCacheBytes {
+				own.CacheBytesMax = duckdb.CacheBytesMaxDefault
+			}
+			return newNode(tb, own)
 		})
 	})
 }

@@ -133,6 +133,9 @@ func (s *Store) CacheUse() (hits, misses uint64, bytes int64) {
 	return hits, misses, bytes + recent
 }
 
+// CacheReuses returns how often the read of a selector in a shard has reused an earlier result.
+func (s *Store) CacheReuses() uint64 { return s.reader.Reuses() }
+
 // ReclaimableBytes returns the size of the cache without the newest chunks.
 func (s *Store) ReclaimableBytes() int64 {
 	_, _, bytes := s.reader.CacheUse()

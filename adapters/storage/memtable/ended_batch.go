@@ -72,7 +72,7 @@ func (v *View) takeEvicted(ctx context.Context) error {
 // EachBatch calls use with views of the selected series that v lacks, as of the same moment. Each is charged to the
 // query until use returns. It may be called once.
 func (v *View) EachBatch(ctx context.Context, use func(*View) error) (err error) {
-	for b := v.batches; b != nil && err == nil && (b.first != nil || b.next < b.end); b.first = nil {
+	for b := v.batches; err == nil && b.hasMore(); b.first = nil {
 		batch := b.first
 		if batch == nil {
 			batch, _, err = b.read(ctx, batchBytesMax)
@@ -83,6 +83,9 @@ func (v *View) EachBatch(ctx context.Context, use func(*View) error) (err error)
 	}
 	return err
 }
+
+// hasMore reports whether there may be another batch. b may be nil.
+func (b *batches) hasMore() bool { return b != nil && (b.first != nil || b.next < b.end) }
 
 // read returns a view of the next range, and how many of its series have one sample. The view is nil if the range has
 // no series, or more than bytesMax of them; a narrower one is then tried next.

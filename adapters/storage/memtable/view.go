@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
@@ -33,6 +34,7 @@ type View struct {
 	newest  []newestSample // see Needs.Newest
 	batches *batches       // nil if no evicted series may be selected
 	isBatch bool
+	hasAll  bool // see HasAllSelected
 }
 
 // part is one series' samples in one generation: a frozen column, or a copy of an active one.
@@ -85,10 +87,11 @@ func (t *Table) View(ctx context.Context, q aggregate.Query, needs Needs) (*View
 	if err != nil {
 		return nil, err
 	}
-	if v.batches == nil {
-		return v, nil
+	if v.batches != nil {
+		err = v.takeEvicted(ctx)
 	}
-	return v, v.takeEvicted(ctx)
+	v.hasAll = !v.batches.hasMore()
+	return v, err
 }
 
 // viewLocked returns the view of series that were selected under the same lock.
@@ -265,6 +268,18 @@ func (v *View) OfMetric() []catalog.SeriesID { return v.all }
 
 // HasAllSince reports whether OfMetric certainly has every series with samples from a time on.
 func (v *View) HasAllSince(from int64) bool { return !v.isBatch && !v.evicted.Reaches(from) }
+
+// HasAllSelected reports whether the view has all series that its query selects: it is no batch, and has none.
+func (v *View) HasAllSelected() bool { return v.hasAll }
+
+// Oldest returns a time before which the view has no sample in memory; math.MaxInt64 if it has none at all.
+func (v *View) Oldest() int64 {
+	oldest := int64(math.MaxInt64)
+	for _, p := range v.parts {
+		oldest = min(oldest, p.column.oldest)
+	}
+	return oldest
+}
 
 // IsBatch reports whether the view is one of EachBatch, whose samples are not worth caching.
 func (v *View) IsBatch() bool { return v.isBatch }

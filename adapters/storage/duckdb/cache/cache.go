@@ -1,19 +1,24 @@
 package cache
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 )
 
-// Key identifies a block.
+// Key identifies a block or a Result.
 type Key struct {
 	Owner  uint64 // the file, unique in this process
 	Metric catalog.MetricID
 	Day    int64 // start of the window, in days since 1970
 	Days   int64 // width of the window
 	kind   kind
+
+	// A Result has these instead of a window.
+	Query  string // all that it depends on, other than the samples and the query's times
+	Period int64  // numbers the time at which the query begins
 }
 
 // kind distinguishes blocks by their content.
@@ -51,15 +56,20 @@ type Cache struct {
 		reading int64      // reserved for running reads
 		touched map[Key]struct{}
 		stats   Stats
+
+		trials     *list.List      // like recent, for the results on trial
+		trialBytes int64           // their part of bytes
+		asked      map[uint64]bool // hashes of the keys that GetResult did not find
 	}
 }
 
 type entry struct {
-	key   Key
-	block block
+	key       Key
+	block     block
+	isOnTrial bool
 }
 
-// block is a Block with any content.
+// block is a Block with any content, or a Result.
 type block interface {
 	Bytes() int64
 	Version() Version
@@ -75,6 +85,8 @@ type Stats struct {
 func New(bytesMax int64) *Cache {
 	c := &Cache{bytesMax: bytesMax}
 	c.mu.blocks, c.mu.recent, c.mu.touched = map[Key]*list.Element{}, list.New(), map[Key]struct{}{}
+	c.mu.trials = list.New()
+	c.mu.asked = map[uint64]bool{}
 	return c
 }
 
@@ -150,8 +162,7 @@ func Put[T Content](c *Cache, key Key, b *Block[T], validity func(Version) Valid
 	if b.bytes > c.bytesMax/limitDivisor || !c.evictFor(b.bytes) {
 		return
 	}
-	c.mu.blocks[key] = c.mu.recent.PushFront(&entry{key: key, block: b})
-	c.mu.bytes += b.bytes
+	c.insert(&entry{key: key, block: b})
 }
 
 // Reserve reserves memory for a read until release is called. ok is false if that is too much.
@@ -191,15 +202,30 @@ func (c *Cache) evictFor(bytes int64) bool {
 		return false
 	}
 	for c.mu.bytes+c.mu.reading+bytes > c.bytesMax {
-		c.drop(c.mu.recent.Back())
+		c.drop(cmp.Or(c.mu.trials.Back(), c.mu.recent.Back()))
 		c.mu.stats.Evictions++
 	}
 	return true
 }
 
+func (c *Cache) insert(k *entry) {
+	order := c.mu.recent
+	if k.isOnTrial {
+		order = c.mu.trials
+		c.mu.trialBytes += k.block.Bytes()
+	}
+	c.mu.blocks[k.key] = order.PushFront(k)
+	c.mu.bytes += k.block.Bytes()
+}
+
 func (c *Cache) drop(e *list.Element) {
 	k, _ := e.Value.(*entry)
-	c.mu.recent.Remove(e)
+	order := c.mu.recent
+	if k.isOnTrial {
+		order = c.mu.trials
+		c.mu.trialBytes -= k.block.Bytes()
+	}
+	order.Remove(e)
 	delete(c.mu.blocks, k.key)
 	c.mu.bytes -= k.block.Bytes()
 }

@@ -13,7 +13,9 @@ import (
 // Pushdown evaluates range functions on shards, which must be sorted. Each goroutine decodes one series at a time. It
 // returns ErrRewritten if rows were removed in the meantime.
 func (s *Reader) Pushdown(ctx context.Context, shards []Shard, q rangefunc.Query, hold bool) (rangefunc.Result, error) {
-	to := newPushdownReceiver(q)
+	memory := newLendingBudget(q.MemoryBudget())
+	q = q.WithMemoryBudget(memory)
+	to := newPushdownReceiver(q, memory)
 	if err := s.readInto(ctx, shards, q.Samples(), hold, to); err != nil {
 		return nil, err
 	}
@@ -23,13 +25,14 @@ func (s *Reader) Pushdown(ctx context.Context, shards []Shard, q rangefunc.Query
 // pushdownReceiver adds series to a rangefunc.Builder.
 type pushdownReceiver struct {
 	query   rangefunc.Query
+	memory  *lendingBudget // of query
 	builder *rangefunc.Builder
 	tags    catalog.Parts
 	rollups seriesRollups // of the series that are being scanned and have not been added yet
 }
 
-func newPushdownReceiver(q rangefunc.Query) *pushdownReceiver {
-	return &pushdownReceiver{query: q, builder: rangefunc.NewBuilder(q)}
+func newPushdownReceiver(q rangefunc.Query, memory *lendingBudget) *pushdownReceiver {
+	return &pushdownReceiver{query: q, memory: memory, builder: rangefunc.NewBuilder(q)}
 }
 
 func (w *pushdownReceiver) retainsColumns() bool { return false }
@@ -52,10 +55,19 @@ func (w *pushdownReceiver) series(
 	series := rangefunc.Series{Tags: p.view.Series().Tags(id, &w.tags), Columns: found.Columns, Rollups: w.rollups[id]}
 	delete(w.rollups, id)
 	workload.Yield(w.query.Steps())
-	return w.add(part, series, func() error {
-		workload.Yield(workload.Turn)
-		return context.Cause(ctx)
-	})
+	add := func(s rangefunc.Series) error {
+		return w.add(part, s, func() error {
+			workload.Yield(workload.Turn)
+			return context.Cause(ctx)
+		})
+	}
+	if p.reuse == nil {
+		return add(series)
+	}
+	if w.memory.isRecalled.Load() {
+		p.reuse.stopRecording()
+	}
+	return p.reuse.addSeries(id, series, add)
 }
 
 var pushdownScratch = sync.Pool{New: func() any { return new(rangefunc.Scratch) }}
@@ -70,13 +82,14 @@ func (w *pushdownReceiver) add(part int, s rangefunc.Series, ended func() error)
 }
 
 func (w *pushdownReceiver) scan(ctx context.Context, c *sampleCollector, p *selection) error {
-	if w.query.UsesRollups(c.selector) && c.admit != admitFirst { // Cached chunks are cheaper than a statement.
+	// Cached chunks are cheaper than a statement.
+	if w.query.UsesRollups(c.selector) && c.admit != admitFirst && !p.usesMiddles() {
 		return w.scanRollups(ctx, c, p)
 	}
 	return c.scan(ctx, *p, nil)
 }
 
 func (w *pushdownReceiver) fork() (_ receiver, join func()) {
-	other := newPushdownReceiver(w.query)
+	other := newPushdownReceiver(w.query, w.memory)
 	return other, func() { w.builder.Merge(other.builder.Result()) }
 }

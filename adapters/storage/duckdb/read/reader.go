@@ -5,7 +5,7 @@
 //	         which are the head and the sealed files of each shard (files.go)
 //	fold     into the result: series by series (scan.go, collect.go), or rows as they are read (fold.go)
 //
-// ../cache/DESIGN.md explains the design.
+// A repeated pushdown reads only what has changed (reuse.go, unchanged.go). ../cache/DESIGN.md explains the design.
 package read
 
 import (
@@ -66,6 +66,7 @@ type Reader struct {
 	sizes         sampleSizes
 	cachedBytes   atomic.Int64 // see TakeCached
 	recentHits    atomic.Uint64
+	reuses        atomic.Uint64
 }
 
 // New returns a reader that caches up to cacheBytesMax bytes of samples and uses at most the given threads per query.
@@ -81,6 +82,9 @@ func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 	stats := s.cache.Stats()
 	return stats.Hits + s.recentHits.Load(), stats.Misses, stats.Bytes
 }
+
+// Reuses returns how often the read of a selector in a shard has reused an earlier result.
+func (s *Reader) Reuses() uint64 { return s.reuses.Load() }
 
 // TakeCached reports whether at least bytesMin were added to the cache since it last returned true.
 func (s *Reader) TakeCached(bytesMin int64) bool {

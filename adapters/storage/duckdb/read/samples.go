@@ -34,6 +34,10 @@ type receiver interface {
 	newest(selector int, found []rawdata.Series) error
 	// series takes the columns of a series, or its summary. found.Series is not set.
 	series(ctx context.Context, selector int, p *selection, id catalog.SeriesID, found rawdata.Series) error
+	// plan may narrow the spans of a part's selections, before any of them is read.
+	plan(s *Reader, part *samplesPart)
+	// selection has c read a selection.
+	selection(ctx context.Context, c *sampleCollector, p *selection) error
 	// scan has c read a selection from its file.
 	scan(ctx context.Context, c *sampleCollector, p *selection) error
 	// fork returns an empty receiver for another goroutine, and a function that adds what it got to this one.
@@ -85,6 +89,7 @@ func (s *Reader) readGroup(ctx context.Context, parts []samplesPart, to receiver
 	var small []selection
 	for i := range parts {
 		p := &parts[i]
+		to.plan(s, p)
 		if !p.isPiece {
 			p.admit = s.admissionOf(p.others)
 		}
@@ -181,6 +186,12 @@ func (a *resultReceiver) series(
 	}
 	a.result[selector] = append(a.result[selector], found)
 	return err
+}
+
+func (a *resultReceiver) plan(*Reader, *samplesPart) {}
+
+func (a *resultReceiver) selection(ctx context.Context, c *sampleCollector, p *selection) error {
+	return c.read(ctx, p)
 }
 
 func (a *resultReceiver) scan(ctx context.Context, c *sampleCollector, p *selection) error {

@@ -18,6 +18,7 @@ type selection struct {
 	metrics metrics            // of the series, if they are of several
 	cached  []*chunkBlock      // those of olderWindows; nil if the cache lacks some or was not searched
 	isBatch bool               // of a scan, see batch.go
+	reuse   *reuse             // of a pushdown; nil if it neither reuses nor records
 }
 
 // metrics are those whose series a selection has. The zero value means that of its view.

@@ -1,0 +1,192 @@
+package read
+
+import (
+	"context"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+)
+
+// A repeated pushdown reuses what it has computed from a shard's unchanged samples: the steps of a range query, or the
+// middles of one long range. ../cache/DESIGN.md explains the design.
+
+const (
+	// reuseSpanMin is the shortest time whose results are worth keeping.
+	reuseSpanMin = 12 * shardfile.HourMicros
+	// middleLead is how far a range may at least move on before its middles are computed again.
+	middleLead = 3 * shardfile.HourMicros
+)
+
+func isWorthKeeping(times metric.Interval) bool {
+	return !times.IsEmpty() && times.To-times.From >= reuseSpanMin
+}
+
+// reuse is what the read of one selection takes from the cache, and what it records for the next query.
+type reuse struct {
+	key        cache.Key
+	isRepeated bool
+
+	recorded *rangefunc.Recorded // or nil
+	replayed rangefunc.Steps     // the query's steps that come from recorded
+	middles  middles             // or nil
+
+	basis      cache.Basis           // of the recording
+	memory     *outbound.MemoryScope // of the recording
+	recorder   *rangefunc.Recorder   // nil unless steps are recorded
+	newMiddles middles               // nil unless middles are recorded
+}
+
+// middles has those of all selected series with samples in the times of their basis.
+type middles map[catalog.SeriesID]*rangefunc.Middle
+
+// Bytes returns the memory in use.
+func (all middles) Bytes() (n int64) {
+	for _, m := range all {
+		n += m.Bytes()
+	}
+	return n
+}
+
+// plan decides what each selection reuses and records, and removes the times from its spans that it need not read.
+func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
+	hasSteps := w.query.Steps() > 1
+	if !hasSteps && !w.query.Parts()[part.selector].Function.HasMiddle() {
+		return
+	}
+	identity := ""
+	for i := range part.others {
+		p := &part.others[i]
+		if !isWorthKeeping(p.spans.Hull().Intersect(p.extent.All)) {
+			continue
+		}
+		r := &reuse{basis: p.basis()}
+		if !isWorthKeeping(r.basis.Times) {
+			continue
+		}
+		if identity == "" {
+			identity = w.query.Identity(part.selector)
+		}
+		r.key = cache.Key{Owner: p.shard.Owner(), Metric: p.metric, Query: identity, Period: w.period(part.selector)}
+		var past cache.Result
+		past, r.isRepeated = s.cache.GetResult(r.key)
+		bytesMax := s.cache.ResultBytesMax(r.isRepeated) / int64(len(part.others))
+		if bytesMax <= 0 { // There is no cache.
+			return
+		}
+		r.memory = outbound.NewLimitedMemoryScope(w.memory.spare(), bytesMax)
+		if hasSteps {
+			r.planSteps(p, past, w.query, part.selector)
+		} else {
+			r.planMiddles(p, past)
+		}
+		p.reuse = r
+	}
+}
+
+// period numbers the time at which a part begins, so that the same part with an offset has a result of its own.
+func (w *pushdownReceiver) period(part int) int64 {
+	const microsPerMilli = 1000
+	width := int64(middleLead / microsPerMilli)
+	if w.query.Steps() > 1 {
+		width = max(shardfile.DayMicros/microsPerMilli, w.query.Step())
+	}
+	return w.query.Parts()[part].First / width
+}
+
+// planSteps replays the steps whose ranges are unchanged. It records the query if the next one could then replay more.
+func (r *reuse) planSteps(p *selection, past cache.Result, q rangefunc.Query, part int) {
+	if recorded, ok := past.Value.(*rangefunc.Recorded); ok {
+		if steps := q.Within(part, p.unchangedSince(past.Basis)); !steps.IsEmpty() {
+			r.recorded, r.replayed = recorded, steps
+			p.spans = p.spans.Without(q.NeededOnlyBy(part, steps))
+		}
+	}
+	if stored := q.Within(part, r.basis.Times); !stored.IsEmpty() && stored != r.replayed {
+		r.recorder = rangefunc.NewRecorder(q.WithMemoryBudget(r.memory), part)
+	}
+}
+
+// planMiddles uses the cached middles if all their times are unchanged, unless new ones would be much longer.
+// Otherwise a repeated query records new ones.
+func (r *reuse) planMiddles(p *selection, past cache.Result) {
+	r.basis.Times = metric.Interval{
+		From: shardfile.FloorTo(r.basis.Times.From, shardfile.HourMicros) + shardfile.HourMicros + middleLead,
+		// The runs of the newest day are compacted again and again, which looks like a change.
+		To: shardfile.FloorTo(r.basis.Times.To, shardfile.DayMicros) - 1,
+	}
+	cached, ok := past.Value.(middles)
+	span := past.Basis.Times
+	switch {
+	case ok && p.unchangedSince(past.Basis).Covers(span) && r.basis.Times.To-span.To <= shardfile.DayMicros:
+		r.middles = cached
+		p.spans = p.spans.Without(span)
+	case r.isRepeated && isWorthKeeping(r.basis.Times):
+		r.newMiddles = middles{}
+	}
+}
+
+// usesMiddles reports whether the selection's series have samples that are not read.
+func (p *selection) usesMiddles() bool { return p.reuse != nil && p.reuse.middles != nil }
+
+// selection carries out the plan of a selection.
+func (w *pushdownReceiver) selection(ctx context.Context, c *sampleCollector, p *selection) error {
+	r := p.reuse
+	if r == nil {
+		return c.read(ctx, p)
+	}
+	defer r.stopRecording()
+	if r.recorded != nil {
+		if err := w.builder.Replay(c.selector, r.recorded, r.replayed, r.recorder); err != nil {
+			return err
+		}
+	}
+	if err := c.read(ctx, p); err != nil || w.isDone(c.selector) {
+		return err
+	}
+	if !p.shard.Unchanged(p.since) {
+		return ErrRewritten
+	}
+	if r.recorded != nil || r.middles != nil {
+		c.reader.reuses.Add(1)
+	}
+	r.keepRecording(c.reader.cache)
+	return nil
+}
+
+// addSeries calls add with a series and all that the plan has for it.
+func (r *reuse) addSeries(id catalog.SeriesID, s rangefunc.Series, add func(rangefunc.Series) error) error {
+	s.Replayed = r.replayed
+	s.Recorder = r.recorder
+	s.Middle = r.middles[id]
+	if r.newMiddles == nil {
+		return add(s)
+	}
+	s.NewMiddle = &rangefunc.Middle{Span: r.basis.Times}
+	if err := add(s); err != nil || s.NewMiddle.IsEmpty() {
+		return err
+	}
+	r.newMiddles[id] = s.NewMiddle
+	if fits := r.memory.Take(s.NewMiddle.Bytes()) == nil; !fits {
+		r.stopRecording()
+	}
+	return nil
+}
+
+// keepRecording caches what was recorded, after all series were added.
+func (r *reuse) keepRecording(c *cache.Cache) {
+	if r.newMiddles != nil {
+		c.PutResult(r.key, cache.Result{Basis: r.basis, Value: r.newMiddles}, r.isRepeated)
+	}
+	if recorded := r.recorder.Recorded(); recorded != nil {
+		c.PutResult(r.key, cache.Result{Basis: r.basis, Value: recorded}, r.isRepeated)
+	}
+}
+
+func (r *reuse) stopRecording() {
+	r.recorder, r.newMiddles = nil, nil
+	r.memory.Release()
+}

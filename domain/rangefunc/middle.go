@@ -1,0 +1,86 @@
+package rangefunc
+
+import (
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Middle has the few points that stand for all samples of a series in a span, for one function and any range that
+// covers the span. For a counter they are the first and the last sample, and the two around each reset.
+type Middle struct {
+	Span    metric.Interval // whole hours, so that it splits no rollup
+	times   []int64
+	values  []float64
+	samples int // for which the points stand
+}
+
+// HasMiddle reports whether a Middle can stand for samples of the function.
+func (f Function) HasMiddle() bool {
+	switch f {
+	case Rate, Increase, Delta, Resets,
+		SumOverTime, AvgOverTime, MinOverTime, MaxOverTime, CountOverTime, LastOverTime, PresentOverTime:
+		return true
+	default:
+		return false
+	}
+}
+
+// IsEmpty reports whether the series has no sample in the span.
+func (m *Middle) IsEmpty() bool { return m.samples == 0 }
+
+// middleBytes is the memory of a middle in a map, without its points.
+const middleBytes = 112
+
+// Bytes returns the memory in use.
+func (m *Middle) Bytes() int64 { return int64(middleBytes + 8*cap(m.times) + 8*cap(m.values)) }
+
+// fill sets the middle from the points of a series. With areCounts each value is a number of samples.
+func (m *Middle) fill(p *points, f Function, areCounts bool) {
+	first, next := p.within(m.Span)
+	times, values := p.times[first:next], p.values[first:next]
+	if len(values) == 0 {
+		return
+	}
+	m.samples = len(values)
+	if areCounts {
+		m.samples = int(sumOf(values).High)
+	}
+	keep := func(i int, v float64) {
+		m.times = append(m.times, times[i])
+		m.values = append(m.values, v)
+	}
+	switch last := len(values) - 1; f {
+	case CountOverTime, LastOverTime, PresentOverTime:
+		keep(last, values[last])
+	case MinOverTime, MaxOverTime:
+		keep(last, extremeOf(values, f == MaxOverTime))
+	case SumOverTime, AvgOverTime:
+		sum := sumOf(values)
+		keep(0, sum.High)
+		if sum.Low != 0 {
+			keep(last, sum.Low)
+		}
+	default:
+		for i, v := range values {
+			if i == 0 || i == last || (f != Delta && (v < values[i-1] || values[i+1] < v)) {
+				keep(i, v)
+			}
+		}
+	}
+}
+
+// insertMiddle replaces the points in the span of a middle by its own. It returns how many samples these omit.
+func (p *points) insertMiddle(m *Middle) (omitted int) {
+	first, next := p.within(m.Span)
+	p.ownTimes = slices.Replace(append(p.ownTimes[:0], p.times...), first, next, m.times...)
+	p.ownValues = slices.Replace(append(p.ownValues[:0], p.values...), first, next, m.values...)
+	p.times, p.values = p.ownTimes, p.ownValues
+	return m.samples - len(m.values)
+}
+
+// within returns the indexes [first, next) of the points in a span.
+func (p *points) within(span metric.Interval) (first, next int) {
+	first = after(p.times, 0, span.From-1)
+	return first, after(p.times, first, span.To)
+}

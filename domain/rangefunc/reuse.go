@@ -1,0 +1,140 @@
+package rangefunc
+
+import (
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Identity describes what a part computes, but not from when to when. Parts of equal identity compute the same from
+// the same series, and if they have several steps, these lie on the same grid.
+func (q Query) Identity(part int) string {
+	p := q.parts[part]
+	var step, phase int64
+	if q.steps > 1 {
+		step = q.step
+		phase = (p.First%step + step) % step
+	}
+	matchers := p.Matchers.List()
+	p.Matchers = metric.Matchers{} // It has pointers.
+	p.First = phase
+	return fmt.Sprintf("%#v %#v %d", p, matchers, step)
+}
+
+// IsEmpty reports whether there is no step.
+func (s Steps) IsEmpty() bool { return s.First >= s.Next }
+
+// Within returns the steps whose ranges of a part lie in a span.
+func (q Query) Within(part int, span metric.Interval) Steps {
+	if span.IsEmpty() {
+		return Steps{}
+	}
+	return Steps{
+		First: q.Across(part, metric.Timestamp(span.From+microsPerMilli-1)).Next,
+		Next:  q.Across(part, metric.Timestamp(span.To+1)).First,
+	}
+}
+
+// NeededOnlyBy returns the times after the ranges of all steps before the given ones, and before those of all later
+// steps. It is empty if those ranges overlap.
+func (q Query) NeededOnlyBy(part int, steps Steps) metric.Interval {
+	times := metric.AllTime
+	if steps.First > 0 {
+		times.From = q.startOf(part, steps.First-1) + q.parts[part].windows(q.step).Width
+	}
+	if steps.Next < q.steps {
+		times.To = q.startOf(part, steps.Next) - 1
+	}
+	return times
+}
+
+// Recorded is the table of a part for some of its series. It is immutable.
+type Recorded struct {
+	table Table
+	first int64 // as in the part
+}
+
+// Bytes returns the memory in use.
+func (r *Recorded) Bytes() (n int64) {
+	for _, g := range r.table.Groups {
+		n += int64(groupBytes + 4*cap(g.Counts) + 16*cap(g.Sums) + 8*cap(g.Extremes))
+		for _, tag := range g.Tags {
+			n += int64(len(tag.Key) + len(tag.Value))
+		}
+	}
+	return n
+}
+
+// Recorder gets a copy of the values that some series add to a Builder. It gives up if they exceed its memory budget.
+// A nil Recorder records nothing.
+type Recorder struct{ builder *Builder }
+
+// NewRecorder returns a recorder for a part of q, which uses the memory budget of q.
+func NewRecorder(q Query, part int) *Recorder {
+	return &Recorder{builder: NewBuilder(q.OnlyPart(part))}
+}
+
+// group returns the copy of a group of a table, or nil if nothing is recorded.
+func (r *Recorder) group(of *table, tags []metric.Tag) *Group {
+	if r == nil || r.builder.IsRejected(0) {
+		return nil
+	}
+	r.builder.tables[0].Metadata = of.Metadata
+	g, err := r.builder.group(0, tags)
+	if err != nil {
+		r.builder.tables[0].reject()
+	}
+	return g
+}
+
+// Recorded returns all that was added, or nil if the recorder has given up. It must not be used afterwards.
+func (r *Recorder) Recorded() *Recorded {
+	if r == nil || r.builder.IsRejected(0) {
+		return nil
+	}
+	return &Recorded{table: r.builder.tables[0].Table, first: r.builder.query.parts[0].First}
+}
+
+// Replay adds some steps of a part from what was recorded for one of the same Identity, and passes them on to a
+// recorder. The same series must then be added with these steps as Series.Replayed.
+func (b *Builder) Replay(part int, from *Recorded, steps Steps, to *Recorder) error {
+	t, p := &b.tables[part], &b.query.parts[part]
+	moved := int((p.First - from.first) / b.query.step)
+	for _, some := range t.admit(from.table.cut(Steps{First: steps.First + moved, Next: steps.Next + moved})) {
+		g, err := b.group(part, some.Tags)
+		if err != nil {
+			return err
+		}
+		g.merge(-moved, some, p.Aggregation)
+		if copied := to.group(t, some.Tags); copied != nil {
+			copied.merge(-moved, some, p.Aggregation)
+		}
+	}
+	return nil
+}
+
+// cut returns the values of a table at some steps, in the memory of t.
+func (t Table) cut(steps Steps) Table {
+	cut := Table{Metadata: t.Metadata, Groups: make([]*Group, 0, len(t.Groups))}
+	for _, g := range t.Groups {
+		lo, hi := max(steps.First-g.First, 0), min(steps.Next-g.First, len(g.Counts))
+		for lo < hi && g.Counts[lo] == 0 {
+			lo++
+		}
+		for lo < hi && g.Counts[hi-1] == 0 {
+			hi--
+		}
+		if lo >= hi {
+			continue
+		}
+		some := &Group{Tags: g.Tags, First: g.First + lo, Counts: g.Counts[lo:hi]}
+		if g.Sums != nil {
+			some.Sums = g.Sums[lo:hi]
+		}
+		if g.Extremes != nil {
+			some.Extremes = g.Extremes[lo:hi]
+		}
+		cut.Groups = append(cut.Groups, some)
+	}
+	return cut
+}
