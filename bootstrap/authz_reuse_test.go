@@ -30,7 +30,7 @@ carol read{team=~"c.*"} token-of-carol
 		"/api/v1/query_range?query=sum(shared_load)&step=1h&start=" + seconds(end.Add(-hours*time.Hour)) +
 			"&end=" + seconds(end): hours,
 	}
-	n := newNode(t, map[string]string{"TOKENS_FILE": tokens, "STORAGE": "duckdb", "SHARDS": "1"})
+	n := newNode(t, map[string]string{"TOKENS_FILE": tokens, "DATA_DIR": t.TempDir(), "SHARDS": "1"})
 	send := func(caller, method, path, body string) string {
 		status, response := doRequestWith(t, n, "token-of-"+caller, method, path, body)
 		if status >= http.StatusMultipleChoices {
