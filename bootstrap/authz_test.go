@@ -79,6 +79,7 @@ var attempts = map[string][]attempt{
 		{"/sql", "SELECT * FROM bravo_only", unknown, true},
 		{"/sql", "SELECT max(value) FROM shared", ok, true},
 		{"/sql", "SHOW ALL TABLES", ok, true},
+		{"/sql", "FROM aggregate('shared', group_by := 'team')", ok, true},
 		{"/sql", "FROM promql('shared or bravo_only')", ok, true},
 	},
 	"GET /series": {

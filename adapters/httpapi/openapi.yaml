@@ -237,7 +237,7 @@ paths:
       tags: [Samples]
       security: *readers
       summary: Run a SELECT statement over metrics as tables
-      description: The body is one read-only statement. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN are also supported.
+      description: The body is one read-only statement. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). aggregate(metric, agg := 'rate', every := '5m') is the result of /aggregate as a table. SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN are also supported.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: json}}
         - $ref: "#/components/parameters/level"

@@ -156,3 +156,9 @@ func (p Params) ParseSpec(spec *aggregate.QuerySpec) (err error) {
 	}
 	return nil
 }
+
+// FieldNames maps domain field names to API parameter names, where they differ.
+var FieldNames = map[string]string{
+	aggregate.FieldAggregations: "agg",
+	aggregate.FieldGroupBy:      "group_by",
+}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -58,12 +58,6 @@ var messageHints = map[string]string{
 	"too_many_columns":    "; GET /samples has NDJSON, too",
 }
 
-// parameters maps domain field names to API parameter names, where they differ.
-var parameters = map[string]string{
-	aggregate.FieldAggregations: "agg",
-	aggregate.FieldGroupBy:      "group_by",
-}
-
 // StatusOf returns the HTTP status that reports e.
 func StatusOf(e *fault.Error) int {
 	if status, ok := statusOfCode[e.Code()]; ok {
@@ -77,7 +71,7 @@ func StatusOf(e *fault.Error) int {
 
 // SendFault responds with err. If the response has already started, it marks it as aborted instead.
 func (x *Exchange) SendFault(r *http.Request, err error) {
-	e := outbound.FaultOf(err).WithFieldNames(parameters)
+	e := outbound.FaultOf(err).WithFieldNames(params.FieldNames)
 	x.Fault = e
 	if x.Status != 0 {
 		x.Aborted = true

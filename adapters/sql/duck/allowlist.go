@@ -77,7 +77,7 @@ func (i *instance) rejectCalls(parsed node) error {
 		switch {
 		case c.exported:
 			reason = "EXPORT_STATE shows DuckDB's own data in memory, not values"
-		case !known && !isMacro(c.name) && i.hasFunction(c.listEntry):
+		case !known && !isMacro(c.name) && c.name != aggregateFunction && i.hasFunction(c.listEntry):
 			reason = "it is new in DuckDB and has not been reviewed yet"
 		}
 		if reason != "" {

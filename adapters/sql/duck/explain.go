@@ -108,6 +108,10 @@ func promQLStep(q statement.PromQL, rows int64) step {
 	return step{"promql", fmt.Sprintf("PromQL evaluated %s %s: %d rows", q.Text, when, rows)}
 }
 
+func aggregateStep(query string, rows int64) step {
+	return step{aggregateFunction, fmt.Sprintf("The nodes computed /aggregate?%s: %d rows", query, rows)}
+}
+
 func (s selection) describe(name string) string {
 	if len(s.periods) == 0 {
 		return name + " in an empty range"

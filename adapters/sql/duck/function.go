@@ -59,7 +59,9 @@ func (d *Database) defineTableFunctions() error {
 			}
 		}
 	}
+	anyRow := []mapping.Type{mapping.TypeAny}
 	return errors.Join(
+		d.define(aggregateTable, &tableFunction{db: d, parameters: anyRow, bind: (*run).bindAggregate}),
 		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*run).bindPromQL}),
 		d.define("promql_range", &tableFunction{db: d, parameters: promQL, bind: (*run).bindPromQL}),
 	)

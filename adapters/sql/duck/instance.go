@@ -35,8 +35,8 @@ type Options struct {
 	Output         string // the file that receives the result, such as /dev/stdout
 }
 
-// HeldBytesMax bounds the partial aggregates, PromQL results and small tables that a statement holds from its start to
-// its end, in addition to the memory of DuckDB.
+// HeldBytesMax bounds the partials, results of aggregate() and promql(), and small tables that a statement holds from
+// its start to its end, in addition to the memory of DuckDB.
 func HeldBytesMax(memoryBytesMax int64) int64 { return memoryBytesMax / 2 }
 
 // clocks maps DuckDB's functions for the current time to their types.

@@ -192,7 +192,7 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 	hasSamples := strings.HasPrefix(name, "samples_") || strings.HasPrefix(name, "promql_")
 	for _, c := range nodes(get.list(keyColumnIndexes)) {
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
-		if hasSamples && c.number(keyIndex) == 0 {
+		if (hasSamples && c.number(keyIndex) == 0) || isWindowBound(get, c.number(keyIndex)) {
 			from = fromUTC
 		} else if name != "generate_series" && len(arguments) == 0 {
 			from |= fromFloat | fromBigint
@@ -200,6 +200,12 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 		columns = append(columns, from)
 	}
 	return columns
+}
+
+// isWindowBound reports whether a column of a table function is a time of aggregate().
+func isWindowBound(get node, column int) bool {
+	return get.text(keyName) == aggregateTable && column >= 0 &&
+		strings.HasPrefix(get.item("returned_types", column).text(keyID), "TIMESTAMP")
 }
 
 // offsetOf returns the byte offset of an expression of the plan in the statement. It is negative inside a macro.

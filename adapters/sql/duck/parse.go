@@ -278,6 +278,13 @@ func tableNames(parsed node) (names []string, err error) {
 	return names, nil
 }
 
+// tableCalls returns the items of FROM clauses that call a function.
+func tableCalls(parsed node, name string) []node {
+	return parsed.find(func(n node) bool {
+		return n.text(keyType) == typeTableFunction && sameName(n.child(keyFunction).text(keyFunctionName), name)
+	})
+}
+
 // withNames returns the names that the WITH clauses of a statement define, in lower case. They may hide tables.
 func withNames(parsed node) map[string]bool {
 	names := map[string]bool{}

@@ -130,9 +130,10 @@ func (r *resolver) from(item node, s *scope) fields {
 		columns = r.query(item.child(keySubquery).child(keyNode), s)
 	case typeTableFunction:
 		r.expressions(item[keyFunction], s, nil)
-		if sameName(item.child(keyFunction).text(keyFunctionName), "promql") {
+		switch name := foldCase(item.child(keyFunction).text(keyFunctionName)); {
+		case name == "promql":
 			columns = append(metricFields(columnsOf(nil)), unknownFields)
-		} else if alias != "" && len(item.list(keyColumnNameAlias)) == 0 { // see markTableFunction
+		case name != aggregateFunction && alias != "" && len(item.list(keyColumnNameAlias)) == 0: // see markTableFunction
 			columns = r.renamed(columns, []any{alias})
 		}
 	}

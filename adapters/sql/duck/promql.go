@@ -23,34 +23,19 @@ const promQLMacro = `CREATE MACRO IF NOT EXISTS promql
 	(query, "from", "to", step) AS TABLE
 		(FROM promql_range(query::VARCHAR, "from"::TIMESTAMP, "to"::TIMESTAMP, step::VARCHAR::INTERVAL))`
 
-// promQLCalls returns the calls of promql() in a statement.
-func promQLCalls(parsed node) []node {
-	return parsed.find(func(n node) bool {
-		return n.text(keyType) == typeTableFunction && sameName(n.child(keyFunction).text(keyFunctionName), "promql")
-	})
-}
-
 // definePromQL defines promql(), if the statement calls it. A call with parameters cannot be evaluated for the format
 // Schema, which then describes the statement as if all results were empty.
-func (r *run) definePromQL(parsed node, format statement.Format) error {
-	found := promQLCalls(parsed)
+func (r *run) definePromQL(parsed node) error {
+	found := tableCalls(parsed, "promql")
 	if len(found) == 0 {
 		return nil
 	}
 	r.labels = referencedNames(parsed)
 	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
-	if format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
+	if r.format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
 		r.results[statement.PromQL{}] = heldTable(columnsOf(nil), nil)
 	}
 	return r.db.exec(promQLMacro)
-}
-
-// evaluatePromQL evaluates the calls of promql().
-func (r *run) evaluatePromQL(parsed node) error {
-	if len(promQLCalls(parsed)) > 0 {
-		_ = r.widenEmptyResults() // running the statement reports the error
-	}
-	return r.failure()
 }
 
 // bindPromQL evaluates a query and caches the result. The columns are known only from the result.

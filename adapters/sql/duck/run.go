@@ -43,6 +43,7 @@ type run struct {
 	now            time.Time
 	zone           string // of the session
 	dialect        statement.Dialect
+	format         statement.Format
 	instants       bool // the column time is a TIMESTAMPTZ
 	written        written
 	parameters     []statement.Parameter // as they were bound
@@ -61,6 +62,8 @@ type run struct {
 	numbered []*table            // all tables, see callFor
 	results  map[statement.PromQL]*table
 	labels   []string // the names of columns in a statement that calls promql()
+
+	aggregates map[string]*table // the results of aggregate(), by query string
 
 	steps []step // what the nodes computed, for EXPLAIN
 
@@ -105,7 +108,7 @@ func (d *Database) attempt(start wire.Start, source Source, past restarts) error
 	r := &run{
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
-		dialect: start.Dialect, now: start.Now, zone: zoneUTC,
+		aggregates: map[string]*table{}, dialect: start.Dialect, format: start.Format, now: start.Now, zone: zoneUTC,
 		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames,
 	}
 	if r.ignoresCase {
@@ -150,7 +153,10 @@ func (r *run) prepare(text string, start wire.Start) (node, error) {
 	if err := r.makeTables(parsed); err != nil {
 		return nil, err
 	}
-	if err := r.definePromQL(parsed, start.Format); err != nil {
+	if err := r.definePromQL(parsed); err != nil {
+		return nil, err
+	}
+	if parsed, err = r.replaceAggregateCalls(parsed); err != nil {
 		return nil, err
 	}
 	if r.dialect == statement.PostgreSQL {
@@ -171,7 +177,7 @@ func (r *run) translate(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.evaluatePromQL(parsed); err != nil {
+	if err := r.evaluateCalls(parsed); err != nil {
 		return nil, err
 	}
 	if r.dialect != statement.PostgreSQL {
@@ -181,6 +187,14 @@ func (r *run) translate(text string, start wire.Start) (node, error) {
 		_, err = r.db.describe(r.sql)
 	}
 	return parsed, err
+}
+
+// evaluateCalls evaluates the calls of promql() and aggregate(), by having DuckDB bind them.
+func (r *run) evaluateCalls(parsed node) error {
+	if len(tableCalls(parsed, "promql")) > 0 || len(tableCalls(parsed, aggregateTable)) > 0 {
+		_ = r.widenEmptyResults() // running the statement reports the error
+	}
+	return r.failure()
 }
 
 func (r *run) execute(start wire.Start) error {

@@ -20,19 +20,29 @@ const (
 	columnValue = "value"
 )
 
-// column is a column of a table: one of the above, the value of a tag, or a measure of partials.
+// column is a column of a table: one of the above, the value of a tag, or a measure of partials or of aggregate().
 type column struct {
 	name    string
 	kind    mapping.Type
 	tag     string // the key, "" for the others
 	measure int    // 1-based index into a series' measures; 0 for the others
+
+	nanIsNull bool
 }
 
-// columnsOf returns the columns of a metric whose series have these tags. SQL names are case-insensitive, so a tag
-// whose name collides with another column gets the prefix tag_.
+// columnsOf returns the columns of a metric whose series have these tags.
 func columnsOf(tagKeys []string) []column {
 	columns := []column{{name: columnTime, kind: mapping.TypeTimestamp}, {name: columnValue, kind: mapping.TypeDouble}}
-	taken := map[string]bool{columnTime: true, columnValue: true}
+	return append(columns, tagColumns(tagKeys, columns)...)
+}
+
+// tagColumns returns the columns for tags in a table that has others. SQL names are case-insensitive, so a tag whose
+// name collides with another column gets the prefix tag_.
+func tagColumns(tagKeys []string, others []column) (columns []column) {
+	taken := map[string]bool{}
+	for _, c := range others {
+		taken[c.name] = true
+	}
 	for _, key := range tagKeys {
 		name := key
 		for taken[strings.ToLower(name)] {
@@ -116,14 +126,43 @@ type piece struct {
 
 // fill writes a column of the rows of pieces, which fit into one vector.
 func (c *column) fill(to mapping.Vector, pieces []piece, rows int) {
-	if *c == idColumn {
+	switch {
+	case *c == idColumn:
 		fillIDs(to, pieces)
-		return
-	}
-	if c.tag != "" {
+	case c.tag != "":
 		c.fillTag(to, pieces, rows)
-		return
+	case c.kind == mapping.TypeBoolean:
+		fillBooleans(to, pieces, rows)
+	default:
+		c.fillNumbers(to, pieces, rows)
+		if c.nanIsNull {
+			replaceNaNs(to, rows)
+		}
 	}
+}
+
+// fillBooleans writes whether the values are other than 0.
+func fillBooleans(to mapping.Vector, pieces []piece, rows int) {
+	left := unsafe.Slice((*bool)(mapping.VectorGetData(to)), rows) //nolint:gosec // DuckDB's memory for a full vector
+	for _, p := range pieces {
+		for i, value := range p.series.Columns[p.column].Values()[p.lo:p.hi] {
+			left[i] = value != 0
+		}
+		left = left[p.hi-p.lo:]
+	}
+}
+
+// replaceNaNs sets the NaNs of a vector of doubles to NULL.
+func replaceNaNs(in mapping.Vector, rows int) {
+	for row, value := range unsafe.Slice((*float64)(mapping.VectorGetData(in)), rows) { //nolint:gosec // as filled
+		if math.IsNaN(value) {
+			setNull(in, row)
+		}
+	}
+}
+
+// fillNumbers writes times, values or a measure.
+func (c *column) fillNumbers(to mapping.Vector, pieces []piece, rows int) {
 	left := unsafe.Slice((*uint64)(mapping.VectorGetData(to)), rows) //nolint:gosec // DuckDB's memory for a full vector
 	for _, p := range pieces {
 		samples := &p.series.Columns[p.column]

@@ -86,6 +86,8 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 		return c.newest(ctx, r.Newest)
 	case r.PromQL != nil:
 		response.Warnings, err = c.sendPromQL(ctx, *r.PromQL, r.BytesMax)
+	case r.AggregateTable != nil:
+		return c.sendAggregateTable(ctx, r.AggregateTable, r.BytesMax)
 	default:
 		return c.tables(ctx, r)
 	}

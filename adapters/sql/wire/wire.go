@@ -35,18 +35,19 @@ type Start struct {
 
 // Request is a message from the process. One of the fields before BytesMax is set.
 type Request struct {
-	Metrics   bool              // the names of all metrics, in Response.Names
-	Columns   []string          // the tag keys of these metrics, in Response.Tables
-	Count     *Select           // the number of samples, in Response.Count
-	Page      *Page             // the next page of a scan, in Response.Series and Response.More
-	CloseScan int               // ends the scan with this number before its last page
-	Aggregate *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
-	Newest    *Newest           // Response.Periods and Response.Filled, unless Response.Declined is set
-	PromQL    *statement.PromQL // the result, in Response.Series
-	Warnings  []string          // for the client; sent at most once, before the result begins
-	Done      *Outcome          // gets no response
+	Metrics        bool              // the names of all metrics, in Response.Names
+	Columns        []string          // the tag keys of these metrics, in Response.Tables
+	Count          *Select           // the number of samples, in Response.Count
+	Page           *Page             // the next page of a scan, in Response.Series and Response.More
+	CloseScan      int               // ends the scan with this number before its last page
+	Aggregate      *Aggregate        // partial aggregates, in Response.Series, unless Response.Declined is set
+	Newest         *Newest           // Response.Periods and Response.Filled, unless Response.Declined is set
+	PromQL         *statement.PromQL // the result, in Response.Series
+	AggregateTable *AggregateTable   // the result, in Response.Series and Response.Layout
+	Warnings       []string          // for the client; sent at most once, before the result begins
+	Done           *Outcome          // gets no response
 
-	// BytesMax bounds the series returned for Aggregate and PromQL, as Series.Bytes counts them.
+	// BytesMax bounds the series returned for Aggregate, PromQL and AggregateTable, as Series.Bytes counts them.
 	BytesMax int64
 	// OmitWide has Columns treat a metric with too many tags as absent, and name it in Response.Warnings.
 	OmitWide bool
@@ -65,7 +66,8 @@ type Trailer struct {
 	Count    int64
 	Periods  [][2]int64 // the first and last microsecond of each
 	Filled   []FilledGroup
-	Warnings []string // of PromQL
+	Layout   Layout
+	Warnings []string // of PromQL and AggregateTable
 	More     bool     // the scan has more pages
 	Declined string   // the code of a limit that the aggregation exceeds; the series are incomplete then
 }
@@ -121,6 +123,22 @@ type Aggregate struct {
 
 // NoLocalDays is the Response.Declined of an Aggregate that is possible only without DaysIn.
 const NoLocalDays = "no_local_days"
+
+// AggregateTable requests the result of GET /aggregate: a series for each group, with a row for each window. The time
+// of a row is the window's start, and its value is 1 if the window is partial. Its measures are the aggregations, and
+// then the window's end. The count is an integer; the other aggregations are floats, with NaN for null.
+type AggregateTable struct {
+	Query       string // the query string
+	Now         time.Time
+	OnlyColumns bool // nothing is computed
+}
+
+// Layout says which columns an AggregateTable has.
+type Layout struct {
+	HasWindows   bool
+	GroupBy      []string
+	Aggregations []aggregate.Aggregation
+}
 
 // Newest requests the times of the newest samples of each group, as outbound.NewestRequest does.
 type Newest struct {

@@ -1,0 +1,121 @@
+package duck
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// aggregateParameters converts the argument of aggregateTable to parameters of GET /aggregate. The node checks them.
+func (r *run) aggregateParameters(row mapping.Value) (url.Values, error) {
+	parameters := url.Values{}
+	for i := range mapping.StructTypeChildCount(mapping.GetValueType(row)) / 2 {
+		name, value := mapping.GetStructChild(row, 2*i), mapping.GetStructChild(row, 2*i+1)
+		err := r.addParameter(parameters, mapping.GetVarchar(name), value)
+		mapping.DestroyValue(&name)
+		mapping.DestroyValue(&value)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if r.zone != zoneUTC && !parameters.Has("timezone") {
+		parameters.Set("timezone", r.zone)
+	}
+	return parameters, nil
+}
+
+// standIns replace the values of these parameters in a statement that is only described, where $1 has an arbitrary
+// value. Besides them, only columnParameters matter there.
+var standIns = map[string]string{"metric": "any", "window": "1h"}
+
+// addParameter adds an argument of aggregate().
+func (r *run) addParameter(to url.Values, argument string, value mapping.Value) error {
+	name := parameterName(argument)
+	if r.format == statement.Schema && !columnParameters[name] {
+		if text, matters := standIns[name]; matters {
+			to.Add(name, text)
+		}
+		return nil
+	}
+	texts := r.textsOf(value)
+	switch {
+	case len(texts) == 0: // Without the parameter, a filter for no customer would select all of them.
+		return fault.Field(argument, "is NULL, has a NULL, or is an empty list", "a value, or no such argument")
+	case columnParameters[name]:
+		to.Add(name, strings.Join(texts, ","))
+	default:
+		to[name] = append(to[name], texts...)
+	}
+	return nil
+}
+
+// keywordParameters are the common parameters that would need quotes in SQL, by the names that do not.
+var keywordParameters = map[string]string{"since": "from", "until": "to", "every": "window"}
+
+// parameterName returns the API's name for an argument. Only the key of a tag is case-sensitive.
+func parameterName(argument string) string {
+	if prefix, key, isTag := strings.Cut(argument, "."); isTag {
+		return foldCase(prefix) + "." + key
+	}
+	return cmp.Or(keywordParameters[foldCase(argument)], foldCase(argument))
+}
+
+// textsOf returns a value, or the elements of a list, as the API spells them. It returns none if there is a NULL.
+func (r *run) textsOf(value mapping.Value) (texts []string) {
+	if mapping.IsNullValue(value) {
+		return nil
+	}
+	if typeOfValue(value) != mapping.TypeList {
+		return []string{r.textOf(value)}
+	}
+	for i := range mapping.GetListSize(value) {
+		element := mapping.GetListChild(value, i)
+		some := r.textsOf(element)
+		mapping.DestroyValue(&element)
+		if some == nil {
+			return nil
+		}
+		texts = append(texts, some...)
+	}
+	return texts
+}
+
+func typeOfValue(value mapping.Value) mapping.Type {
+	return mapping.GetTypeId(mapping.GetValueType(value)) // the value owns its type
+}
+
+// textOf returns a single value as the API spells it.
+func (r *run) textOf(value mapping.Value) string {
+	switch kind := typeOfValue(value); {
+	case kind == mapping.TypeTimestampTZ, isZoneless(kind) && !r.instants: // in UTC, like the column time
+		at := mapping.GetTimestamp(value)
+		return time.UnixMicro(mapping.TimestampMembers(&at)).UTC().Format(time.RFC3339Nano)
+	case kind == mapping.TypeInterval:
+		return cmp.Or(durationText(mapping.GetInterval(value)), mapping.GetVarchar(value))
+	default:
+		return mapping.GetVarchar(value)
+	}
+}
+
+// durationText returns an interval as a number and a unit, or "" if no unit of the API fits.
+func durationText(interval mapping.Interval) string {
+	months, days, micros := mapping.IntervalMembers(&interval)
+	millis := int64(days)*(day/millisecond) + micros/millisecond
+	switch {
+	case micros%millisecond != 0, months != 0 && millis != 0:
+		return ""
+	case months != 0:
+		return strconv.Itoa(int(months)) + "mo"
+	case millis%1000 == 0:
+		return strconv.FormatInt(millis/1000, 10) + "s"
+	default:
+		return strconv.FormatInt(millis, 10) + "ms"
+	}
+}

@@ -1,0 +1,129 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"regexp"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// sendAggregateTable sends the result of a call of aggregate().
+func (c *session) sendAggregateTable(
+	ctx context.Context, call *wire.AggregateTable, bytesLeft int64,
+) (response wire.Trailer, err error) {
+	request, err := requestOf(call)
+	if err != nil {
+		return response, withArgumentNames(fault.From(err))
+	}
+	response.Layout = wire.Layout{
+		HasWindows: !request.Query.Window().IsZero(), GroupBy: request.Query.GroupBy(),
+		Aggregations: request.Aggregations,
+	}
+	if call.OnlyColumns {
+		return response, nil
+	}
+	result, err := c.source.Aggregate(ctx, request)
+	if err != nil {
+		return response, err
+	}
+	defer result.Release()
+	rows := windowRows{measures: make([][]uint64, len(request.Aggregations)+1)}
+	for r := result.Read(); r.NextGroup(); {
+		group := rows.group(r)
+		bytesLeft -= group.Bytes()
+		switch {
+		case bytesLeft < 0:
+			return response, statement.ErrTooLarge
+		case group.Columns[0].Len() == 0:
+			continue
+		}
+		if err := c.send(&group); err != nil {
+			return response, err
+		}
+	}
+	response.Warnings = result.Warnings
+	if result.Truncated {
+		response.Warnings = append(response.Warnings,
+			fmt.Sprintf("aggregate() of %s is truncated by its limit of %d", request.Query.Metric(), request.Limit))
+	}
+	return response, nil
+}
+
+// requestOf parses a call as GET /aggregate does.
+func requestOf(call *wire.AggregateTable) (aggregate.Request, error) {
+	p, err := params.ParseTimed(call.Query, call.Now, params.OfAggregate...)
+	if err != nil {
+		return aggregate.Request{}, err
+	}
+	names := p.All("metric")
+	if len(names) > 1 {
+		return aggregate.Request{}, fault.Field("metric", "is given more than once",
+			"a call of aggregate() for each metric")
+	}
+	requests, err := p.AggregateRequests(names)
+	if err != nil {
+		return aggregate.Request{}, err
+	}
+	return requests[0].Request, nil
+}
+
+// withArgumentNames returns an error of the parser, whose advice has the API's names, for the author of a statement.
+func withArgumentNames(e *fault.Error) error {
+	e = e.WithFieldNames(params.FieldNames)
+	message := "aggregate(): " + e.Message()
+	if reservedName.MatchString(e.Message()) {
+		message += " (in SQL, write since for from, until for to, and every for window)"
+	}
+	return e.WithKindAndMessage(e.Kind(), message)
+}
+
+// reservedName matches the places at which the parser's errors name a parameter that is a keyword of SQL.
+var reservedName = regexp.MustCompile(`\b(from|to|window)[:=,]`)
+
+// windowRows turns the groups of a result into series, reusing the memory of the previous one.
+type windowRows struct {
+	starts   []int64
+	partial  []float64
+	measures [][]uint64
+}
+
+// group returns the rows of the reader's group, as wire.AggregateTable describes them.
+func (w *windowRows) group(r *aggregate.ResultReader) wire.Series {
+	w.starts, w.partial = w.starts[:0], w.partial[:0]
+	for i := range w.measures {
+		w.measures[i] = w.measures[i][:0]
+	}
+	ends := &w.measures[len(w.measures)-1]
+	for r.NextWindow() {
+		var partial float64
+		if r.IsCut() {
+			partial = 1
+		}
+		w.starts = append(w.starts, int64(r.Start))
+		w.partial = append(w.partial, partial)
+		*ends = append(*ends, uint64(r.End))
+		for i, v := range r.Values {
+			w.measures[i] = append(w.measures[i], bitsOf(v))
+		}
+	}
+	columns := []rawdata.Column{rawdata.NewColumn(w.starts, w.partial)}
+	return wire.Series{Tags: flatten(r.Tags), Columns: columns, Measures: w.measures}
+}
+
+func bitsOf(v aggregate.Value) uint64 {
+	switch {
+	case v.Aggregation == aggregate.Count:
+		return uint64(v.Number)
+	case v.Null:
+		return math.Float64bits(math.NaN())
+	default:
+		return math.Float64bits(v.Number)
+	}
+}
