@@ -27,12 +27,21 @@ func NewQuerier(where *Map, peers outbound.Peers, clock outbound.Clock, timer ou
 
 // Read implements outbound.Reader for shards.
 func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
+	memory, _ := reads.MemoryOf(op)
+	tables, ofNodes := outbound.NewMemoryScope(memory), op
+	if _, isPartials := op.(reads.Partials); isPartials && memory != nil {
+		ofNodes = reads.Charge(op, tables)
+	}
 	call := func(ctx context.Context, node cluster.NodeID, part consistency.Read) (reads.Result, error) {
-		return q.peers.At(node).Read(ctx, reads.InShards(part), reads.Share(op, len(part.Shards), len(target.Shards)))
+		share := reads.Share(ofNodes, len(part.Shards), len(target.Shards))
+		return q.peers.At(node).Read(ctx, reads.InShards(part), share)
 	}
 	results, err := q.spread(ctx, target.Read, call)
 	if err != nil {
 		return nil, err
+	}
+	if len(results) > 1 {
+		tables.Release() // The merged table takes them over, and charges what it keeps.
 	}
 	return op.Merge(results)
 }

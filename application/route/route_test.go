@@ -263,6 +263,30 @@ func TestLocalReplicasServeAlone(t *testing.T) {
 	}
 }
 
+// usedMemory is a budget without a limit.
+type usedMemory struct{ atomic.Int64 }
+
+func (m *usedMemory) Take(bytes int64) error {
+	m.Add(bytes)
+	return nil
+}
+
+func TestMergedTableIsChargedOnce(t *testing.T) {
+	charged := func(nodes ...string) int64 {
+		w := newFakeCluster(t, 8, 1, nodes...)
+		_, q := w.router(t)
+		var memory usedMemory
+		op := reads.Partials{Query: cpuQuery(t).WithMemoryBudget(&memory)}
+		if _, err := q.Read(t.Context(), reads.InShards(w.read()), op); err != nil || len(w.called) != len(nodes) {
+			t.Fatalf("called %v, error %v; want %v", w.called, err, nodes)
+		}
+		return memory.Load()
+	}
+	if merged, alone := charged("here", "b", "c"), charged("here"); merged != alone || alone == 0 {
+		t.Errorf("the table of three nodes takes %d bytes, and that of one %d; want the same", merged, alone)
+	}
+}
+
 func TestEveryShardIsServedOnceDespiteFailures(t *testing.T) {
 	for name, tc := range map[string]struct {
 		factor, nodes int
