@@ -40,7 +40,7 @@ func (r *run) replaceAggregateCalls(parsed node) (node, error) {
 	if err := r.keepNames(parsed, func(n node) bool { return n.text(keyType) == typeTableFunction }); err != nil {
 		return nil, err
 	}
-	for _, item := range items {
+	for i, item := range items {
 		call := item.child(keyFunction)
 		arguments := nodes(call.list(keyChildren))
 		sql, err := aggregateCall(arguments)
@@ -52,7 +52,11 @@ func (r *run) replaceAggregateCalls(parsed node) (node, error) {
 			return nil, err
 		}
 		call.replaceWith(replacement)
-		item[keyAlias] = cmp.Or(item.text(keyAlias), aggregateFunction)
+		name := aggregateFunction
+		if len(items) > 1 { // DuckDB rejects a join of two tables with one name.
+			name += "_" + strconv.Itoa(i+1)
+		}
+		item[keyAlias] = cmp.Or(item.text(keyAlias), name)
 	}
 	return r.replace(parsed)
 }

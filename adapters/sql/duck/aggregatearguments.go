@@ -2,8 +2,8 @@ package duck
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,18 +104,18 @@ func (r *run) textOf(value mapping.Value) string {
 	}
 }
 
-// durationText returns an interval as a number and a unit, or "" if no unit of the API fits.
+// durationText returns an interval in the units of the API, or "" if they cannot express it.
 func durationText(interval mapping.Interval) string {
 	months, days, micros := mapping.IntervalMembers(&interval)
 	millis := int64(days)*(day/millisecond) + micros/millisecond
 	switch {
-	case micros%millisecond != 0, months != 0 && millis != 0:
+	case micros%millisecond != 0, months < 0 && millis != 0: // the API's sign applies to all parts
 		return ""
-	case months != 0:
-		return strconv.Itoa(int(months)) + "mo"
-	case millis%1000 == 0:
-		return strconv.FormatInt(millis/1000, 10) + "s"
+	case months == 0:
+		return fmt.Sprintf("%dms", millis)
+	case millis == 0:
+		return fmt.Sprintf("%dmo", months)
 	default:
-		return strconv.FormatInt(millis, 10) + "ms"
+		return fmt.Sprintf("%dmo%dms", months, millis)
 	}
 }
