@@ -34,14 +34,18 @@ func TestAggregateArguments(t *testing.T) {
 		f(count+"until := $1::date)", "72", mode, first)
 		f(count+`"tag.host" := $1::text[])`, "144", mode, []string{"web-1", "db-1"})
 		f(count+"every := $1::interval) WHERE time > $2", "72\n72", mode, 24*time.Hour, first)
-		f("SELECT host FROM aggregate($1, group_by := 'host', top := $2::int) WHERE max > $3", "db-1", mode, "cpu", 1, 2.5)
+		f("SELECT host FROM aggregate($1, group_by := 'host', top := $2::int) WHERE max > $3",
+			"db-1", mode, "cpu", 1, 2.5)
 	}
 	f(count+"since := now() - interval '1 day')", "0")
 	f(count+"EVERY := interval '1 month', window_offset := interval '25 days')", "72\n144")
 	f(count+"every := interval '1 year', window_offset := interval '9 months 26 days')", "144\n72")
 	f("SELECT duration FROM aggregate('cpu', agg := 'duration', hold := interval '1.5 s', until := '2025')", "324")
+	f("SELECT max FROM aggregate('cpu', every := '1y', fill := NULL, since := '2024', until := '2024')", "<nil>")
+	f(count+"group_by := 'host', top := $1::float)", "72", 1.0)
 	f("SELECT count / 5, round(max::numeric, 1) FROM aggregate('cpu')", "43,30.7")
-	f(`SELECT * FROM aggregate('odd', agg := ARRAY['count', 'p99.9'], "tag.Host" := 'a&b', "tag.host" := $1)`, "1,2", "it's")
+	f(`SELECT * FROM aggregate('odd', agg := ARRAY['count', 'p99.9'], "tag.Host" := 'a&b', "tag.host" := $1)`,
+		"1,2", "it's")
 	f(`SELECT a."Host", tag_count, missing FROM aggregate('odd', group_by := 'Host,count,missing') a`, "a&b,x,<nil>")
 	f("SELECT ("+count+"since := '2025-10-27')), ("+count+"since := '2025-10-26'))", "72,144")
 	f("SELECT count(*) FROM aggregate('cpu', group_by := 'host') a JOIN cpu USING (host) WHERE value = a.max", "3")
@@ -66,6 +70,8 @@ func TestAggregateArguments(t *testing.T) {
 		`'cpu', "tag.host" := NULL`:            "is NULL",
 		`'cpu', "tag.host" := '{}'::text[]`:    "empty list",
 		"ARRAY['cpu', 'odd']":                  "for each metric",
+		"'cpu', window := '1h'":                "every for window",
+		"'cpu', tag.host := 'a'":               "in double quotes",
 		"'cpus'":                               "has no series",
 	} {
 		_, err := query(t, conn, "SELECT * FROM aggregate("+arguments+")")
@@ -80,7 +86,8 @@ func TestAggregateTimesOverHTTP(t *testing.T) {
 	t.Parallel()
 	got := start(t).post(t, "/sql?format=csv", `
 		SELECT time, time AT TIME ZONE 'Europe/Rome' AS a, window_end AT TIME ZONE 'Europe/Rome' AS b, count
-		FROM aggregate('cpu', every := INTERVAL 1 DAY, timezone := 'Europe/Rome', until := TIMESTAMP '2025-10-25 02:30')`)
+		FROM aggregate('cpu', every := INTERVAL 1 DAY, timezone := 'Europe/Rome',
+			until := TIMESTAMP '2025-10-25 02:30')`)
 	want := "time,a,b,count\n2025-10-24T22:00:00.000000Z,2025-10-25T00:00:00.000000,2025-10-26T00:00:00.000000,9\n"
 	if got != want {
 		t.Errorf("%s, want\n%s", got, want)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,6 +48,8 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 	}
 	texts := r.textsOf(value)
 	switch {
+	case name == "fill" && mapping.IsNullValue(value):
+		to.Add(name, "null")
 	case len(texts) == 0: // Without the parameter, a filter for no customer would select all of them.
 		return fault.Field(argument, "is NULL, has a NULL, or is an empty list", "a value, or no such argument")
 	case columnParameters[name]:
@@ -58,6 +62,19 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 
 // keywordParameters are the common parameters that would need quotes in SQL, by the names that do not.
 var keywordParameters = map[string]string{"since": "from", "until": "to", "every": "window"}
+
+// unquotedParameter matches a call with one of the API's names that SQL takes only in quotes.
+var unquotedParameter = regexp.MustCompile(
+	`(?is)\baggregate\s*\(.*,\s*(from|to|window|where|limit|(tag|not|match)\.[\w.]+)\s*:?=`)
+
+// argumentHint returns what to add to the syntax error of a statement, if anything.
+func argumentHint(text string) string {
+	if !unquotedParameter.MatchString(text) {
+		return ""
+	}
+	return `; in aggregate(), write since for from, until for to, and every for window, ` +
+		`and put "where", "limit" and "tag.host" in double quotes`
+}
 
 // parameterName returns the API's name for an argument. Only the key of a tag is case-sensitive.
 func parameterName(argument string) string {
@@ -97,6 +114,8 @@ func (r *run) textOf(value mapping.Value) string {
 	case kind == mapping.TypeTimestampTZ, isZoneless(kind) && !r.instants: // in UTC, like the column time
 		at := mapping.GetTimestamp(value)
 		return time.UnixMicro(mapping.TimestampMembers(&at)).UTC().Format(time.RFC3339Nano)
+	case kind == mapping.TypeDouble: // DuckDB would write 200.0
+		return strconv.FormatFloat(mapping.GetDouble(value), 'f', -1, 64)
 	case kind == mapping.TypeInterval:
 		return cmp.Or(durationText(mapping.GetInterval(value)), mapping.GetVarchar(value))
 	default:

@@ -178,7 +178,8 @@ func (i *instance) parse(text string) (node, error) {
 		if parsed.text("error_type") == "not implemented" {
 			return nil, notSelect(text)
 		}
-		return nil, at(fault.New(fault.Invalid, CodeInvalid, parsed.text(keyErrorMessage)), parsed.text(position))
+		message := parsed.text(keyErrorMessage) + argumentHint(text)
+		return nil, at(fault.New(fault.Invalid, CodeInvalid, message), parsed.text(position))
 	}
 	switch len(parsed.list(keyStatements)) {
 	case 0:
