@@ -95,7 +95,8 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 		}
 	}
 	if s.NewMiddle != nil {
-		s.NewMiddle.fill(&w.points, p.Function, f != p.Function)
+		areCounts := p.Function == CountOverTime && len(s.Rollups) > 0
+		s.NewMiddle.fill(&w.points, p.Function, areCounts)
 	}
 	w.omitted = 0
 	if s.Middle != nil {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"sort"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -56,6 +58,14 @@ func queryOfEach(t *testing.T, part rangefunc.Part, steps int) rangefunc.Query {
 	return q
 }
 
+// appendOne appends a sample to one of the series of minutely.
+func (p *pair) appendOne(at int64) {
+	p.t.Helper()
+	p.append(outbound.Columns{
+		Keys: []string{`m0{a="1"}`}, Series: []uint32{0}, Timestamps: []int64{at}, Values: []float64{1},
+	})
+}
+
 func (p *pair) pushdown(s outbound.ShardReader, q rangefunc.Query) rangefunc.Table {
 	p.t.Helper()
 	result, err := s.Pushdown(p.t.Context(), []shard.ID{0}, q)
@@ -75,6 +85,7 @@ func (p *pair) shareRead(q rangefunc.Query) float64 {
 
 // TestRefreshesReadLittle runs past midnight, with late samples, flushes, compactions, seals and a moving cut-off.
 func TestRefreshesReadLittle(t *testing.T) {
+	long(t)
 	t.Parallel()
 	const first, hours, perHour = monthHours + 18, 10, 10
 	p, value := newMonth(t, duckdb.Options{SealBytes: 64 << 10})
@@ -87,9 +98,7 @@ func TestRefreshesReadLittle(t *testing.T) {
 			must(t, s.Retain(t.Context(), 0, metric.Cutoffs{Epoch: 1, Default: metric.Timestamp(h*hour - 28*day)}))
 		}
 		p.append(minutely(h, h+1, value))
-		p.append(outbound.Columns{
-			Keys: []string{`m0{a="1"}`}, Series: []uint32{0}, Timestamps: []int64{h*hour - hour/7}, Values: []float64{1},
-		})
+		p.appendOne(h*hour - hour/7)
 		for i := range int64(perHour) {
 			shares["panel"] += p.shareRead(panelAt(t, h*hour, monthHours))
 			shares["panel with an offset"] += p.shareRead(panelAt(t, h*hour-7*day, monthHours))
@@ -203,4 +212,72 @@ func TestOvertakenQueryKeepsItsView(t *testing.T) {
 	if !isOvertaken || !reflect.DeepEqual(got.Groups, want.Groups) {
 		t.Errorf("%d series, want the %d of the query's view", len(got.Groups), len(want.Groups))
 	}
+}
+
+// TestBackfillBeforeTheRangeChangesNothing flushes samples that are older than all that a panel shows.
+func TestBackfillBeforeTheRangeChangesNothing(t *testing.T) {
+	t.Parallel()
+	p, value := newMonth(t, duckdb.Options{})
+	week := panelAt(t, monthHours*hour, 7*24)
+	p.shareRead(week)
+	p.append(minutely(-2, -1, value))
+	p.flush()
+	if share := p.shareRead(week); share != 0 {
+		t.Errorf("%.3f of the samples were read again", share)
+	}
+}
+
+// TestReuseBesideLateSamples repeats queries while late samples are written, flushed and compacted. Each must count
+// those that were written before it began, and none twice.
+func TestReuseBesideLateSamples(t *testing.T) {
+	long(t)
+	t.Parallel()
+	const hours, rounds = 72, 12
+	p := newPair(t)
+	stored := minutely(0, hours, func() float64 { return 1 })
+	p.append(stored)
+	p.flush()
+	var begun, written atomic.Int64
+	var isOver atomic.Bool
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer isOver.Store(true)
+	for _, steps := range []int{1, 1, hours, hours} {
+		width := hours * time.Hour / time.Duration(steps)
+		part := rangefunc.Part{Function: rangefunc.CountOverTime, Range: width, First: width.Milliseconds() - 1}
+		q := queryOfEach(t, part, steps)
+		readers.Go(func() {
+			for !isOver.Load() {
+				least := written.Load()
+				result, err := p.duck.Pushdown(t.Context(), []shard.ID{0}, q)
+				late := totalOf(result) - int64(len(stored.Values))
+				if most := begun.Load(); err != nil || late < least || late > most {
+					t.Errorf("%d steps: %d late samples, %v, want %d to %d", steps, late, err, least, most)
+					return
+				}
+			}
+		})
+	}
+	for round := range int64(rounds) {
+		begun.Add(1)
+		p.appendOne(round*29%hours*hour + hour/7)
+		written.Add(1)
+		p.flush()
+		compactFully(t, p.duck, round%3 == 0)
+	}
+	if p.duck.CacheReuses() == 0 {
+		t.Error("nothing was reused")
+	}
+}
+
+// totalOf adds up all values of a result of queryOfEach.
+func totalOf(result rangefunc.Result) (total int64) {
+	for _, table := range result {
+		for _, g := range table.Groups {
+			for _, v := range g.Extremes {
+				total += int64(v)
+			}
+		}
+	}
+	return total
 }

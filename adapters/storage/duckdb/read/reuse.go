@@ -90,7 +90,7 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 // period numbers the time at which a part begins, so that the same part with an offset has a result of its own.
 func (w *pushdownReceiver) period(part int) int64 {
 	const microsPerMilli = 1000
-	width := int64(middleLead / microsPerMilli)
+	width := middleLead / microsPerMilli
 	if w.query.Steps() > 1 {
 		width = max(shardfile.DayMicros/microsPerMilli, w.query.Step())
 	}
