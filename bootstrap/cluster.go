@@ -29,7 +29,7 @@ func (m *member) buildCluster() {
 	self := n.self()
 	m.balancer = lead.NewBalancer(m.view, m.replies, m.replication, n.clock, n.clock.Beat(),
 		n.config.RepairAfter, n.events)
-	m.locator.Connect(m.peers, m.members, m.balancer)
+	m.locator.Connect(m.peers, m.members, m.balancer, m.replication)
 	m.timekeeper = retention.NewTimekeeper(retention.TimekeeperConfig{
 		Leader: m.locator, Policy: m.view, Replies: m.replies, Clock: n.clock,
 	})

@@ -30,7 +30,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	m.machine = apply.New(apply.Options{
 		Writer: shards, Keeper: shards, Reader: shards, Timer: n.clock, Features: m.view, Outbox: m.outbox,
 	})
-	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring}, m.locator.Address, m.locator.Suspect, m.view)
+	m.peers = rpc.NewPeers(&link.Dialer{Keyring: n.keyring}, m.locator.Address, m.locator, m.view)
 	m.transport, err = stream.New(stream.Config{
 		Dial:   dialFor(m.peers, link.Raft),
 		Locate: bridge.locateReplica, Receive: bridge.receive, Together: bridge.batch, Lost: bridge.lost,

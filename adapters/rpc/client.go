@@ -49,12 +49,19 @@ func NewClient(
 		if err != nil {
 			return nil, err
 		}
-		return stream.NewProposals(conn), nil
+		return stream.NewProposals(conn, c.checkPath), nil //nolint:contextcheck // it outlives this attempt
 	}, (*stream.Proposals).IsUsable)
 	c.rpc = workerpb.NewWorkerClient(caller{}, "http://node",
 		connect.WithReadMaxBytes(responseBytesMax), connect.WithSendMaxBytes(requestBytesMax),
 		connect.WithAcceptCompression("gzip", nil, nil))
 	return c
+}
+
+// checkPath opens a link only to see whether that works. The dialer acts on a failure, as it does for any link.
+func (c *Client) checkPath(ctx context.Context) {
+	if conn, err := c.dial(ctx, link.RPC); err == nil {
+		_ = conn.Close() // never used
+	}
 }
 
 // Close aborts the calls in flight.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -17,26 +18,37 @@ var (
 	_ outbound.Recruiter    = (*Recruiter)(nil)
 )
 
+// DialObserver learns the result of each attempt to open a link. No method may block.
+type DialObserver interface {
+	// Linked is called after a success.
+	Linked(node cluster.NodeID)
+	// Blocked is called if there was no connection, or none that carries large packets.
+	Blocked(node cluster.NodeID, took time.Duration)
+	// Suspect is called after any other failure, for which the node may merely be too busy.
+	Suspect(node cluster.NodeID)
+}
+
 // Peers has a client for each other node of the cluster. It is safe for concurrent use.
 type Peers struct {
 	dialer   *link.Dialer
 	address  func(cluster.NodeID) (string, bool)
-	failed   func(cluster.NodeID)
+	observer DialObserver
 	features outbound.Features
 	mu       struct {
 		sync.Mutex
-		clients map[cluster.NodeID]*Client
+		clients   map[cluster.NodeID]*Client
+		mtuErrors map[cluster.NodeID]error // of the nodes whose last link has lost its padding
 	}
 }
 
 // NewPeers returns the clients of all other nodes; each connects when it is first used. address returns a node's
-// present address. failed is called after a link to a node could not be opened. Neither may block.
+// present address, and must not block.
 func NewPeers(
-	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), failed func(cluster.NodeID),
-	features outbound.Features,
+	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), observer DialObserver, features outbound.Features,
 ) *Peers {
-	p := &Peers{dialer: dialer, address: address, failed: failed, features: features}
+	p := &Peers{dialer: dialer, address: address, observer: observer, features: features}
 	p.mu.clients = map[cluster.NodeID]*Client{}
+	p.mu.mtuErrors = map[cluster.NodeID]error{}
 	return p
 }
 
@@ -49,23 +61,46 @@ func (p *Peers) Dial(ctx context.Context, node cluster.NodeID, purpose link.Purp
 	if !known {
 		return nil, errUnknownNode.WithDetail("node", node.String())
 	}
+	began := time.Now()
 	conn, err := p.dialer.Dial(ctx, address, node, purpose)
+	if ctx.Err() == nil {
+		p.record(node, time.Since(began), err)
+	}
 	if err != nil {
-		if ctx.Err() == nil {
-			p.failed(node)
-		}
 		return nil, err
 	}
 	return conn, nil
 }
 
-// Probe implements outbound.MemberProber: it opens a link and closes it.
+// record takes the result of an attempt to open a link.
+func (p *Peers) record(node cluster.NodeID, took time.Duration, err error) {
+	mtuErr, isMTU := errors.AsType[*link.MTUError](err)
+	netErr, isNet := errors.AsType[*net.OpError](err)
+	switch {
+	case err == nil:
+		p.observer.Linked(node)
+	case isMTU || (isNet && netErr.Op == "dial"):
+		p.observer.Blocked(node, took)
+	default:
+		p.observer.Suspect(node)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.mu.mtuErrors, node)
+	if isMTU {
+		p.mu.mtuErrors[node] = mtuErr
+	}
+}
+
+// Probe implements outbound.MemberProber. Probes are routine and have little time, so they send no padding. They go by
+// that of the last link instead, which its user keeps trying to open.
 func (p *Peers) Probe(ctx context.Context, node cluster.NodeID, address string) error {
-	conn, err := p.dialer.Dial(ctx, address, node, link.RPC)
-	if err != nil {
+	if err := p.dialer.Greet(ctx, address, node); err != nil {
 		return err
 	}
-	return conn.Close()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.mtuErrors[node]
 }
 
 // Client returns the client of a node, which Peers owns.
@@ -90,6 +125,7 @@ func (p *Peers) Retain(keep func(cluster.NodeID) bool) {
 		if !keep(id) {
 			gone = append(gone, c)
 			delete(p.mu.clients, id)
+			delete(p.mu.mtuErrors, id)
 		}
 	}
 	p.mu.Unlock()

@@ -144,16 +144,13 @@ func (r *remote) start(tb testing.TB) {
 // inside the synctest bubble.
 func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 	t.Helper()
-	var far net.Conn
 	c = rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
-		var near net.Conn
-		near, far = net.Pipe()
+		near, far := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, far) }()
 		return near, nil
 	}, cluster.Claims.Level())
 	return c, func() {
 		c.Close()
-		_ = far.Close()
 		synctest.Wait()
 	}
 }
@@ -163,7 +160,7 @@ func (r *remote) peers(tb testing.TB) *rpc.Peers {
 	tb.Helper()
 	p := rpc.NewPeers(&link.Dialer{Keyring: r.caller}, func(id cluster.NodeID) (string, bool) {
 		return r.address, id == r.id
-	}, func(cluster.NodeID) {}, states.Gate(cluster.Claims, r.newClaims.Load))
+	}, states.Dials(nil), states.Gate(cluster.Claims, r.newClaims.Load))
 	tb.Cleanup(p.Close)
 	return p
 }

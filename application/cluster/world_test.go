@@ -156,7 +156,7 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 	}), n, n, n, lead.RepairAfterDefault, report)
 	events := events{failures: report, w: w}
 	n.locator = reach.New(reach.Config{Self: self.Node, View: n.view, Clock: n, Timer: n, Observer: events})
-	n.locator.Connect(n, n, n.balancer)
+	n.locator.Connect(n, n, n.balancer, nil) // Replicas matter only after Blocked.
 	n.host = states.Host{Free: new(int64(len(n.name))), Sealed: cluster.Upkeep{SealedFiles: len(n.name)}}
 	replies := member.NewReplies(n, outbound.RetentionTime{})
 	n.heartbeat = member.NewHeartbeat(member.HeartbeatConfig{

@@ -130,7 +130,7 @@ func LinksDown(links []ownership.Link) string {
 	}
 	slices.Sort(pairs)
 	return "the link between " + first(pairs) + " is down although both nodes are up; " +
-		"leaders and monitoring move to nodes that reach all others; check the network and the firewalls"
+		"leaders and monitoring move to nodes that reach all others; check the network, its MTU and the firewalls"
 }
 
 // Undeliverable names a receiver to which delivery fails on every node that has it. It returns "" on a single

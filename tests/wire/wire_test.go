@@ -128,7 +128,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 			}
 		}
 		return "", false
-	}, func(cluster.NodeID) {}, states.Gate(cluster.Claims, func() bool { return true }))
+	}, states.Dials(nil), states.Gate(cluster.Claims, func() bool { return true }))
 	log := zerolog.New(zerolog.NewTestWriter(t))
 	h.transport, err = stream.New(stream.Config{
 		Locate: func(_, replica uint64) (cluster.NodeID, bool) {

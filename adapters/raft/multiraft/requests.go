@@ -252,6 +252,17 @@ func (n *Node) Freshness(id shard.ID) (age time.Duration, known bool) {
 	return n.cfg.Clock.Monotonic() - time.Duration(at), at != 0
 }
 
+// LeaderSilence returns the time since the last message from the leader of a shard, or false if this node follows none.
+func (n *Node) LeaderSilence(id shard.ID) (silence time.Duration, follows bool) {
+	g := n.group(GroupOf(id))
+	if g == nil {
+		return 0, false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return n.cfg.Clock.Monotonic() - g.mu.leaderHeard, g.mu.leaderHeard > 0 && !g.mu.status.Leads
+}
+
 // Durable implements outbound.Replication.
 func (n *Node) Durable(id shard.ID, index uint64) {
 	n.durable(GroupOf(id), index)

@@ -56,6 +56,8 @@ const (
 	SnapshotOffer
 	// Claims of idempotency keys, on the connection for proposals.
 	Claim
+	// The test of a new link with large packets.
+	Padding
 )
 
 // Limits maps the frame kinds that a connection may carry to their maximum payload size.

@@ -28,6 +28,7 @@ type exchange struct {
 	key      cluster.NodeKey // the peer's key, verified by TLS
 	own      cluster.NodeKey // this end's key; only the server sets it
 	process  string          // this end's; only the server sets it
+	pads     bool            // this end asks for padding; only the client sets it
 }
 
 // channelConfig returns a node's TLS configuration, as both client and server. The certificate is self-signed and has

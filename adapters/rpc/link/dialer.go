@@ -22,14 +22,43 @@ type Dialer struct {
 }
 
 // Dial opens a link to the node at address (host:port), which must authenticate as node; the zero NodeID accepts any
-// member of the cluster. The name is resolved on every call. Dial returns within DialMax plus HandshakeMax, and the
-// connection has no deadlines. The error is a *RejectionError if either end rejects the link, and any other error if
-// the node is unreachable.
+// member of the cluster. The name is resolved on every call. Dial returns within the sum of DialMax, HandshakeMax and
+// PaddingMax, and the connection has no deadlines. The error is a *RejectionError if either end rejects the link, an
+// *MTUError if large packets are lost, and any other error if the node is unreachable.
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
+	conn, err := d.authenticate(ctx, address, func(x *exchange) (Peer, error) {
+		x.pads = true
+		return x.connect(d.Keyring, node, purpose)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := conn.checkPath(ctx); err != nil {
+		_ = conn.Close() // never used
+		return nil, fmt.Errorf("link to %s: %w", address, err)
+	}
+	return conn, nil
+}
+
+// Greet returns nil if node responds at address. It is Dial without the padding, and closes the link.
+func (d *Dialer) Greet(ctx context.Context, address string, node cluster.NodeID) error {
+	conn, err := d.authenticate(ctx, address, func(x *exchange) (Peer, error) {
+		return x.connect(d.Keyring, node, RPC)
+	})
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// authenticate is run for the handshake between two members.
+func (d *Dialer) authenticate(
+	ctx context.Context, address string, handshake func(*exchange) (Peer, error),
+) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
 	defer cancel()
 	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
-		peer, err := x.connect(d.Keyring, node, purpose)
+		peer, err := handshake(x)
 		if err != nil {
 			return peer, err
 		}

@@ -17,7 +17,7 @@ import (
 //
 // A proof is valid only on its own channel (see exchange.proof), so it cannot be relayed. The client proves first, so a
 // client without the key learns nothing about the node and gets no proof against which to test guesses of the secret.
-// In an adoption, a request and a second verdict follow.
+// In an adoption, a request and a second verdict follow. On other links, padding does (padding.go).
 
 // sendHello authenticates the client. It returns the server's identity once the server has proved that it holds one of
 // keys.
@@ -69,6 +69,7 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	}
 	own := identityOf(self, member.clusterID)
 	own.Process = ring.process
+	own.Pads = x.pads
 	i, err := x.sendHello(hello{Purpose: purpose, identity: own, Expects: expects.String()}, member.keys()...)
 	if err != nil {
 		return Peer{}, ring.verifyRejection(err, expects, x.key)
@@ -84,7 +85,7 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	if !expects.IsZero() && node.ID() != expects {
 		return Peer{}, Reject(WrongNode, "node %s responded where %s was expected", node.ID(), expects)
 	}
-	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose, process: i.Process}, ring.admit(node)
+	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose, process: i.Process, pads: i.Pads}, ring.admit(node)
 }
 
 // accept is the server side of a link's handshake after hello h. admit decides whether to accept the client once it is
@@ -94,7 +95,7 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	if err != nil {
 		return Peer{}, err
 	}
-	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose, process: h.Process}
+	peer := Peer{ClusterID: member.clusterID, Node: node, Purpose: h.Purpose, process: h.Process, pads: h.Pads}
 	key := x.keyOf(h, member.keys()...)
 	if key == nil {
 		return peer, Reject(WrongKey,
@@ -110,5 +111,6 @@ func (x *exchange) accept(h hello, self cluster.Node, member *membership, admit 
 	}
 	own := identityOf(self, member.clusterID)
 	own.Process = x.process
+	own.Pads = h.Pads
 	return peer, writeMessage(x, greeting, verdict{Proof: x.proof(key, endServer), identity: own})
 }

@@ -25,6 +25,7 @@ type identity struct {
 	Address     string `json:"address"`
 	Incarnation uint64 `json:"incarnation"`
 	Process     string `json:"process,omitempty"` // not in an adoption
+	Pads        bool   `json:"pads,omitempty"`    // see padding.go
 }
 
 type hello struct {

@@ -147,7 +147,13 @@ func (s *Server) serve(raw net.Conn) {
 		return
 	}
 	s.handshakes.end(raw)
-	s.options.Acceptors[peer.Purpose](s.ctx, newConn(x.Conn, raw, s.options.Keyring, peer))
+	conn := newConn(x.Conn, raw, s.options.Keyring, peer)
+	// The client must time out first: to it, a closed connection says nothing about the path.
+	if err := conn.exchangePadding(PaddingMax + HandshakeMax); err != nil {
+		_ = conn.Close() // The client reports the failure.
+		return
+	}
+	s.options.Acceptors[peer.Purpose](s.ctx, conn)
 }
 
 func (s *Server) handshake(x *exchange) (Peer, error) {

@@ -29,7 +29,7 @@ func TestSmallProposalsToABusyNodeTravelTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		conn := &discardingConn{Conn: near}
-		p := NewProposals(conn)
+		p := NewProposals(conn, func(context.Context) {})
 		var calls sync.WaitGroup
 		submit := func(bytes int) {
 			calls.Go(func() {

@@ -31,11 +31,15 @@ type Proposals struct {
 	unsent   atomic.Int64  // those of them that came after the last flush
 	returned chan struct{} // signaled when such a call returns
 
+	sending   chan struct{} // signaled before each flush
+	stopWatch context.CancelFunc
+
 	mu struct {
 		sync.Mutex
-		err     error // why it ended
-		last    uint64
-		pending map[uint64]chan response
+		err        error // why it ended
+		last       uint64
+		pending    map[uint64]chan response
+		endSilence context.CancelFunc // called for each response
 	}
 }
 
@@ -51,10 +55,19 @@ var (
 )
 
 // NewProposals returns the client side of conn and takes ownership of it. The other end is a ProposalServer.
-func NewProposals(conn net.Conn) *Proposals {
+//
+// check is called while responses are overdue, to test the path to the node. Its context ends with the next response,
+// or with Close.
+func NewProposals(conn net.Conn, check func(context.Context)) *Proposals {
 	timed := timedConn{conn, ProposerSilenceMax}
-	p := &Proposals{conn: conn, outbox: newOutbox(timed), ended: make(chan struct{}), returned: make(chan struct{}, 1)}
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &Proposals{
+		conn: conn, outbox: newOutbox(timed), ended: make(chan struct{}), returned: make(chan struct{}, 1),
+		sending: make(chan struct{}, 1), stopWatch: cancel,
+	}
 	p.mu.pending = map[uint64]chan response{}
+	p.mu.endSilence = func() {}
+	p.work.Go(func() { p.watch(ctx, check) })
 	p.work.Go(func() { p.fail(p.read(timed)) })
 	p.work.Go(func() { p.fail(p.write()) })
 	return p
@@ -63,6 +76,7 @@ func NewProposals(conn net.Conn) *Proposals {
 // Close closes the connection. Proposals in flight return an error.
 func (p *Proposals) Close() error {
 	p.fail(errClosed)
+	p.stopWatch()
 	p.work.Wait()
 	return nil
 }
@@ -180,6 +194,10 @@ func (p *Proposals) write() error {
 		case <-p.outbox.wake:
 			p.linger()
 			p.unsent.Store(0)
+			select {
+			case p.sending <- struct{}{}:
+			default:
+			}
 			if err := p.outbox.flush(); err != nil {
 				return err
 			}
@@ -242,6 +260,7 @@ func (p *Proposals) read(conn timedConn) error {
 			a.err = message.Restore()
 		}
 		p.mu.Lock()
+		p.mu.endSilence()
 		waiting := p.mu.pending[number]
 		delete(p.mu.pending, number)
 		p.mu.Unlock()

@@ -51,10 +51,11 @@ type Config struct {
 // Locator knows where the members of the cluster respond. It is safe for concurrent use, except Round.
 type Locator struct {
 	Config
-	prober outbound.MemberProber
-	peers  outbound.Peers
-	leader Leader
-	mu     struct {
+	prober   outbound.MemberProber
+	peers    outbound.Peers
+	leader   Leader
+	replicas Replicas
+	mu       struct {
 		sync.Mutex
 		places map[cluster.NodeID]*place // of other nodes
 		own    string                    // where others reach this node, if they do not at its address in the state
@@ -75,6 +76,7 @@ type place struct {
 	unheard int      // consecutive rounds in which the node responded, but this leader had no report from it
 	failure error    // of the last probe
 	contact *contact // nil: not probed yet
+	dials   dials
 }
 
 // hasMoved reports whether instead should replace listed. An IP address that was merely observed never replaces a name:
@@ -103,10 +105,11 @@ func New(c Config) *Locator {
 	return l
 }
 
-// Connect supplies what Run, Round, Report and Clocks need. It is not part of New, because the connections to other
-// nodes that these use depend on Address and Suspect.
-func (l *Locator) Connect(prober outbound.MemberProber, peers outbound.Peers, leader Leader) {
+// Connect supplies what Run, Round, Report, Severed and Clocks need. It is not part of New, because the connections to
+// other nodes that these use depend on the other methods.
+func (l *Locator) Connect(prober outbound.MemberProber, peers outbound.Peers, leader Leader, replicas Replicas) {
 	l.prober, l.peers, l.leader = prober, peers, leader
+	l.replicas = replicas
 }
 
 // Clocks returns the clocks of Leader.

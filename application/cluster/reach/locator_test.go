@@ -33,6 +33,7 @@ type rig struct {
 	prober    *outboundmock.MockMemberProber
 	peers     *states.Members
 	proposer  *outboundmock.MockMetaGroup
+	replicas  *follower
 	logged    []error
 	relocated []string // the new addresses
 }
@@ -43,7 +44,7 @@ func newRig(t *testing.T, leads bool) *rig {
 	r := &rig{
 		t: t, view: meta.NewView(states.New(t, "a", "b", "c")),
 		prober: outboundmock.NewMockMemberProber(ctrl), peers: &states.Members{},
-		proposer: outboundmock.NewMockMetaGroup(ctrl),
+		proposer: outboundmock.NewMockMetaGroup(ctrl), replicas: &follower{},
 	}
 	idle := outboundmock.NewMockNode(ctrl)
 	idle.EXPECT().Shards(gomock.Any()).AnyTimes()
@@ -59,7 +60,7 @@ func newRig(t *testing.T, leads bool) *rig {
 		Self: states.ID(t, "a"), View: r.view, Clock: clock, Timer: clock, Observer: observer,
 	})
 	r.Connect(r.prober, r.peers,
-		lead.NewBalancer(r.view, states.NoReplies, r.proposer, clock, clock, time.Minute, observer))
+		lead.NewBalancer(r.view, states.NoReplies, r.proposer, clock, clock, time.Minute, observer), r.replicas)
 	return r
 }
 

@@ -96,6 +96,9 @@ func (l *Locator) record(id cluster.NodeID, addresses []string, respondedAt int,
 	if reachable := respondedAt >= 0; reachable || p.contact == nil || p.contact.reachable {
 		p.contact = &contact{reachable: reachable, since: l.Clock.Monotonic()}
 	}
+	if respondedAt >= 0 {
+		p.dials = dials{succeeded: l.Clock.Monotonic()}
+	}
 	p.suspect, p.instead, p.failure = false, "", failure
 	p.failed++
 	if respondedAt == 0 {

@@ -17,9 +17,11 @@ const severedAfter = 4 * time.Second
 // Severed returns the shards that other nodes serve and this one does not reach, with the nodes of their leaders. A
 // shard without a leader is not among them.
 func (l *Locator) Severed() map[shard.ID]cluster.NodeID {
+	severed := l.heardButBlocked()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return maps.Clone(l.mu.severed)
+	maps.Copy(severed, l.mu.severed)
+	return severed
 }
 
 // findSevered checks whether reachable nodes follow a leader that this node cannot reach. It is one of them itself:
@@ -40,9 +42,7 @@ func (l *Locator) findSevered(ctx context.Context) {
 	severed := map[shard.ID]cluster.NodeID{}
 	if len(unreached) > 0 {
 		for _, s := range l.fetchShards(ctx, reached) {
-			leader, placed := state.Placement(cluster.ShardGroup(s.Shard)).Locate(cluster.ReplicaID(s.LeaderReplica))
-			// A learner holds on to its last leader.
-			if s.Serving && !s.Learner && placed && unreached[leader] {
+			if leader, follows := followedLeader(state, s); follows && unreached[leader] {
 				severed[s.Shard] = leader
 			}
 		}
@@ -53,6 +53,12 @@ func (l *Locator) findSevered(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.severed = severed
+}
+
+// followedLeader returns the node of a replica's leader. A learner does not count: it holds on to its last leader.
+func followedLeader(state *cluster.State, s outbound.ShardStatus) (_ cluster.NodeID, follows bool) {
+	leader, placed := state.Placement(cluster.ShardGroup(s.Shard)).Locate(cluster.ReplicaID(s.LeaderReplica))
+	return leader, placed && s.Serving && !s.Learner
 }
 
 // fetchShards returns the status of the replicas on the nodes that respond in time.
