@@ -85,6 +85,12 @@ func (o *objectFormat) decodeSample() (Sample, error) {
 		}
 		return Sample{}, err
 	}
+	if _, isNamed := samples[0].Series().Tags().Get(model.MetricNameLabel); isNamed && hasUnixTime(o.object) {
+		// Such samples come from Prometheus, and earlier imports have stored them without that tag.
+		if one, ok := o.decodeLenient(); ok {
+			return one, nil
+		}
+	}
 	one := Sample{Observation: samples[0]}
 	if identities := o.decoder.Identities(); identities != nil {
 		one.ID = identities[0].ID
@@ -92,14 +98,14 @@ func (o *objectFormat) decodeSample() (Sample, error) {
 	return one, nil
 }
 
-// decodeLenient decodes a sample whose only defect is its time format: no offset, no T, or a Unix timestamp.
+// decodeLenient decodes a sample whose only defect is its time format: no offset, or a Unix timestamp in quotes.
 func (o *objectFormat) decodeLenient() (one Sample, ok bool) {
 	var s struct {
-		Name      string            `json:"metric_name"`
-		Value     *float64          `json:"value"`
-		Timestamp json.RawMessage   `json:"timestamp"`
-		Tags      map[string]string `json:"tags"`
-		ID        *string           `json:"id"`
+		Name      string          `json:"metric_name"`
+		Value     *float64        `json:"value"`
+		Timestamp json.RawMessage `json:"timestamp"`
+		Tags      lenientTags     `json:"tags"`
+		ID        *string         `json:"id"`
 	}
 	d := json.NewDecoder(bytes.NewReader(o.object))
 	d.DisallowUnknownFields()
@@ -122,6 +128,39 @@ func (o *objectFormat) decodeLenient() (one Sample, ok bool) {
 		one.ID, err = metric.NewEventID([]byte(*s.ID))
 	}
 	return one, err == nil
+}
+
+// hasUnixTime reports whether the timestamp of a sample is a number.
+func hasUnixTime(object []byte) bool {
+	var s struct{ Timestamp float64 }
+	return json.Unmarshal(object, &s) == nil && s.Timestamp != 0
+}
+
+// lenientTags are the tags of decodeLenient, in the spellings that the server accepts.
+type lenientTags map[string]string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *lenientTags) UnmarshalJSON(text []byte) (err error) {
+	if len(bytes.Trim(text, "[] \t\r\n")) == 0 {
+		return nil
+	}
+	var written map[string]json.RawMessage
+	if err := json.Unmarshal(text, &written); err != nil {
+		return err
+	}
+	*t = lenientTags{}
+	for key, literal := range written {
+		var value string
+		if json.Unmarshal(literal, &value) != nil {
+			if value, err = samplejson.TagLiteral(key, literal); err != nil {
+				return err
+			}
+		}
+		if value != "" {
+			(*t)[key] = value
+		}
+	}
+	return nil
 }
 
 // newSeries returns the series with the given name and tags.

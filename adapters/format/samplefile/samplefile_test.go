@@ -291,6 +291,12 @@ func TestFiles(t *testing.T) {
 	f("more cells", "timestamp,value|2025-11-27,1,,|2025-11-27,1,2",
 		"line 3 has 3 cells; expected 2, as the columns have names on line 1")
 	f("two files", "timestamp,value|2025-11-27 10:30,75.5|timestamp,value|2025-11-28,1", one+"|2025-11-28T00:00 m 1")
+	for _, at := range []string{"1764239400", `"1764239400"`, `"2025-11-27 10:30"`} {
+		sample := `{"metric_name":"m","value":75.5,"timestamp":` + at
+		f("plain tags", sample+`,"tags":{"a":200,"b":null,"c":""}}`, `2025-11-27T10:30 m{a="200"} 75.5`)
+		f("no tags", sample+`,"tags":[]}`, one)
+		f("name in tags", sample+`,"tags":{"__name__":"m"}}`, one)
+	}
 	f("no header", "2025-11-27 10:30,75.5|2025-11-28,1", "…expected a line with the names of the columns first")
 	f("Windows-1252", "timestamp,value,site|2025-11-27 10:30,1,K\xf6ln|2025-11-27 10:30,2,K\xe4ln",
 		`2025-11-27T10:30 m{site="Köln"} 1|2025-11-27T10:30 m{site="Käln"} 2`)

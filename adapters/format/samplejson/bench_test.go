@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"testing"
 )
 
@@ -43,8 +44,28 @@ func reportPerSample(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/benchSamples, "ns/sample")
 }
 
-func BenchmarkDecodeArray(b *testing.B) {
-	body, d := benchBody(false), newDecoder(b)
+func BenchmarkDecodeArray(b *testing.B) { benchDecode(b, benchBody(false)) }
+
+// BenchmarkDecodeNumbers is BenchmarkDecodeArray with Unix milliseconds and a numeric tag.
+func BenchmarkDecodeNumbers(b *testing.B) {
+	body := regexp.MustCompile(`"2024-08-01T12:(..):(..)Z"`).ReplaceAll(benchBody(false), []byte("172251360$1$2"))
+	benchDecode(b, regexp.MustCompile(`"host-(\d+)"`).ReplaceAll(body, []byte("$1")))
+}
+
+// BenchmarkParseSeries measures what a series costs when it is not in the cache.
+func BenchmarkParseSeries(b *testing.B) {
+	name, tags := []byte("cpu_usage"), []byte(`{"host":"host-1","region":"eu-west-1"}`)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := (seriesParser{}).ParseSeries(name, tags); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+func benchDecode(b *testing.B, body []byte) {
+	b.Helper()
+	d := newDecoder(b)
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
 	for b.Loop() {
@@ -74,7 +95,12 @@ func BenchmarkEncodingJSONArray(b *testing.B) {
 	b.SetBytes(int64(len(body)))
 	b.ReportAllocs()
 	for b.Loop() {
-		var samples []plainSample
+		var samples []struct {
+			MetricName string `json:"metric_name"`
+			Value      float64
+			Timestamp  string
+			Tags       map[string]string
+		}
 		if err := json.Unmarshal(body, &samples); err != nil {
 			b.Fatal(err)
 		}

@@ -64,6 +64,12 @@ func TestDecodeAccepts(t *testing.T) {
 		false, "a 2024-08-01T12:00:00.000001Z 1")
 	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.000001999Z"}`,
 		false, "a 2024-08-01T12:00:00.000001Z 1")
+	f(`{"metric_name":"a","value":1,"tags":[ ]}`, false, "a"+at+"1")
+	f(`{"metric_name":"a","value":1,"tags":{"b":null,"c":""}}`, false, "a"+at+"1")
+	f(`{"metric_name":"a","value":1,"tags":{"b": -2 ,"c":null,"d":false,"e":18446744073709551617}}`,
+		false, `a{b="-2",d="false",e="18446744073709551617"}`+at+"1")
+	f(`{"metric_name":"a","value":1,"timestamp":1.7225136E9}`, false, "a"+at+"1")
+	f(`{"metric_name":"a","value":1,"timestamp":1722513600.1229999}`, false, "a 2024-08-01T12:00:00.123Z 1")
 	f(` [ {"metric_name":"a","value":1} , {"metric_name":"b","value":2,} ] `, true, "a"+at+"1", "b"+at+"2")
 }
 
@@ -115,12 +121,23 @@ func TestDecodeRejects(t *testing.T) {
 	f(`{"metric_name":"a","value":1,"timestamp":"yesterday"}`, bad, "timestamp: is \"yesterday\"")
 	f(`{"metric_name":"a","value":1,"timestamp":"2024-02-30T00:00:00Z"}`, bad, "timestamp")
 	f(`{"metric_name":"a","value":1,"timestamp":"2024-08-01T12:00:00.0000000001Z"}`, bad, "timestamp")
-	f(`{"metric_name":"a","value":1,"timestamp":17}`, bad, "timestamp: is a number")
+	f(`{"metric_name":"a","value":1,"timestamp":17}`, bad, "timestamp: is 17")
+	for _, at := range []string{
+		"0", "0.0", "0e9", "-1722513600", "2024", "20240801", "202408011200", "20240801120000", "300000000000",
+		"1e400", "1e-400", "1e99999999999999999999", "17225136000000000000", "true", `"1722513600"`,
+		`"2024-08-01T12:00:00"`,
+	} {
+		f(`{"metric_name":"a","value":1,"timestamp":`+at+`}`, bad, "timestamp: is ")
+	}
+	f(`{"metric_name":"a","value":1,"timestamp":01722513600}`, syntax, "expected a number")
 	f(`{"metric_name":"a","value":1,"tags":["a"]}`, bad, "tags: is an array")
-	f(`{"metric_name":"a","value":1,"tags":{"a":1}}`, bad, "tags.a: is a number")
+	f(`{"metric_name":"a","value":1,"tags":{"a":1.0}}`, bad, "tags.a: is 1.0")
+	f(`{"metric_name":"a","value":1,"tags":{"a":1e3}}`, bad, "tags.a: is 1e3")
+	f(`{"metric_name":"a","value":1,"tags":{"a":007}}`, bad, "tags.a: is not a JSON value")
+	f(`{"metric_name":"a","value":1,"tags":{"a":truer}}`, syntax, "after a tag")
 	f(`{"metric_name":"a","tags":{"a":{"b":"c"}},"value":1}`, bad, "tags: holds an object")
 	f(`{"metric_name":"a","value":1,"tags":{"a":"b","a":"c"}}`, bad, "tags.a: is given twice")
-	f(`{"metric_name":"a","value":1,"tags":{"a":""}}`, bad, "tags.a: is empty")
+	f(`{"metric_name":"a","value":1,"tags":{"a":null,"a":"b"}}`, bad, "tags.a: is given twice")
 	f(`[]`, "empty_batch", "holds no samples")
 }
 

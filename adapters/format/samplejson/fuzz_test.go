@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -17,10 +19,10 @@ func appendFloat(v float64) []byte { return strconv.AppendFloat(nil, v, 'g', -1,
 
 // plainSample is what encoding/json decodes into, to compare with.
 type plainSample struct {
-	MetricName *string           `json:"metric_name"`
-	Value      *float64          `json:"value"`
-	Timestamp  *string           `json:"timestamp"`
-	Tags       map[string]string `json:"tags"`
+	MetricName *string  `json:"metric_name"`
+	Value      *float64 `json:"value"`
+	Timestamp  any      `json:"timestamp"`
+	Tags       any      `json:"tags"`
 }
 
 // observation converts a plain sample to an observation.
@@ -28,9 +30,9 @@ func (p plainSample) observation() (metric.Observation, bool) {
 	if p.MetricName == nil || p.Value == nil {
 		return metric.Observation{}, false
 	}
-	var list []metric.Tag
-	for k, v := range p.Tags {
-		list = append(list, metric.Tag{Key: k, Value: v})
+	list, ok := p.tags()
+	if !ok {
+		return metric.Observation{}, false
 	}
 	tags, err := metric.NewTags(list)
 	if err != nil {
@@ -47,16 +49,48 @@ func (p plainSample) observation() (metric.Observation, bool) {
 	o, err := metric.NewObservation(series, *p.Value)
 	if err == nil && p.Timestamp != nil {
 		var at metric.Timestamp
-		if at, err = parseTimestamp([]byte(*p.Timestamp)); err == nil {
+		if at, err = p.timestamp(); err == nil {
 			o, err = metric.NewObservationAt(series, at, *p.Value)
 		}
 	}
 	return o, err == nil
 }
 
+func (p plainSample) timestamp() (metric.Timestamp, error) {
+	switch v := p.Timestamp.(type) {
+	case string:
+		return parseTimestamp([]byte(v))
+	case json.Number:
+		if at, ok := calendar.ParseUnixTime(withoutExponent(v.String())); ok {
+			return at, nil
+		}
+	}
+	return 0, errors.New("no time")
+}
+
+func (p plainSample) tags() (list []metric.Tag, ok bool) {
+	if array, is := p.Tags.([]any); is || p.Tags == nil {
+		return nil, len(array) == 0
+	}
+	object, ok := p.Tags.(map[string]any)
+	for key, value := range object {
+		switch v := value.(type) {
+		case map[string]any, []any:
+			return nil, false
+		case json.Number:
+			ok = ok && !strings.ContainsAny(v.String(), ".eE")
+		}
+		if value != nil && value != "" {
+			list = append(list, metric.Tag{Key: key, Value: fmt.Sprint(value)})
+		}
+	}
+	return list, ok
+}
+
 // reference decodes body with encoding/json, and reports whether that accepts it as one sample.
 func reference(body []byte) (metric.Observation, bool) {
 	dec := json.NewDecoder(bytes.NewReader(body))
+	dec.UseNumber()
 	dec.DisallowUnknownFields()
 	var p plainSample
 	if dec.Decode(&p) != nil {
@@ -69,7 +103,7 @@ func reference(body []byte) (metric.Observation, bool) {
 }
 
 // isLenient reports whether body contains something that encoding/json accepts and this package rejects by design:
-// duplicate members, member names in another case, null in tags, invalid UTF-8 or unpaired surrogates (encoding/json
+// duplicate members, member names in another case, invalid UTF-8 or unpaired surrogates (encoding/json
 // turns the last two into U+FFFD).
 func isLenient(body []byte) bool {
 	var loose map[string]json.RawMessage
@@ -113,10 +147,6 @@ func isLenient(body []byte) bool {
 				}
 				seen[key] = true
 			}
-		case nil:
-			if depth > 1 {
-				return true
-			}
 		}
 		isKey = !isKey
 	}
@@ -128,6 +158,8 @@ func FuzzDecodeAgainstEncodingJSON(f *testing.F) {
 		`{"metric_name":"\u00e9\ud83d\ude00","value":-1e-7}`, `{"metric_name":"a","value":1,}`,
 		`{"metric_name":"a","value":1,"value":2}`, `{"Value":1}`, `{"metric_name":"a","value":1,"tags":{"a":null}}`,
 		`{"tags":{"a":"\"}{"},"metric_name":"a","value":123456789012345678901234567890}`,
+		`{"metric_name":"a","value":1,"timestamp":1.7e9,"tags":{"a":200,"b":true,"c":""}}`,
+		`{"metric_name":"a","value":1,"timestamp":1722513600123,"tags":[]}`,
 		` [{"metric_name":"a","value":0}]`,
 	} {
 		f.Add([]byte(seed))

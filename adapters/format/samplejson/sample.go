@@ -3,8 +3,6 @@ package samplejson
 import (
 	"strconv"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -184,54 +182,12 @@ func (d *Decoder) optionalText(f *fields, name, expected string) (text []byte, g
 	return d.unescaped, given, nil
 }
 
-func (d *Decoder) readTimestamp(f *fields) error {
-	text, given, err := d.optionalText(f, "timestamp", `a string such as "2024-08-01T12:00:00Z"`)
-	if given && f.problem == nil {
-		f.at, f.problem = parseTimestamp(text)
-		f.timed = true
-	}
-	return err
-}
-
-// parseTimestamp tries RFC 3339 before the other forms of ISO 8601, since it needs no allocation.
-func parseTimestamp(text []byte) (metric.Timestamp, error) {
-	at, err := metric.ParseTimestamp("timestamp", text)
-	if err == nil {
-		return at, nil
-	}
-	if at, ok := calendar.ParseZonedTime(string(text)); ok {
-		return at, nil
-	}
-	return 0, err
-}
-
 func (d *Decoder) readID(f *fields) error {
 	text, given, err := d.optionalText(f, "id", "a string")
 	if given && f.problem == nil {
 		f.id, f.problem = metric.NewEventID(text)
 	}
 	return err
-}
-
-func (s *scanner) readTags(f *fields) error {
-	if s.takeNull() {
-		return nil
-	}
-	if s.peek() != '{' {
-		f.bad("tags", "is "+s.kind(), "an object of strings")
-		return s.skipValue(0)
-	}
-	f.tagsPos = s.pos
-	raw, flat, err := s.flatObject()
-	if err != nil {
-		return err
-	}
-	if !flat {
-		f.bad("tags", "holds an object or an array", "an object of strings")
-		return s.skipValue(0)
-	}
-	f.tags = raw
-	return nil
 }
 
 // finish builds the observation from the members.
@@ -302,66 +258,6 @@ func (d *Decoder) series(f *fields) (series metric.Series, problem, err error) {
 		return series, problem, nil
 	}
 	return series.Attach(&inbound.SeriesMemo{}), nil, nil
-}
-
-// tags parses an object of strings.
-func (d *Decoder) tags(f *fields) (list []metric.Tag, problem, err error) {
-	if f.tags == nil {
-		return nil, nil, nil
-	}
-	// The scanner has all text up to the tags, so that errors report the right line.
-	s := scanner{data: d.scan.data[:f.tagsPos+len(f.tags)], pos: f.tagsPos + 1, line: d.scan.line}
-	s.skipSpace()
-	if s.peek() == '}' {
-		return nil, nil, nil
-	}
-	for {
-		if len(list) == metric.TagsMax {
-			return nil, seriescache.ErrTooManyTags, nil
-		}
-		key, problem, err := d.tagString(&s, "tags key")
-		if problem != nil || err != nil {
-			return nil, problem, err
-		}
-		if err := s.colon(); err != nil {
-			return nil, nil, err
-		}
-		value, problem, err := d.tagString(&s, "tags."+fault.Excerpt([]byte(key)))
-		if problem != nil || err != nil {
-			return nil, problem, err
-		}
-		list = append(list, metric.Tag{Key: key, Value: value})
-		s.skipSpace()
-		switch s.peek() {
-		case ',':
-			s.pos++
-		case '}':
-			return list, nil, nil
-		default:
-			return nil, nil, s.syntax("expected ',' or '}' after a tag")
-		}
-	}
-}
-
-// tagString reads a tag's key or value. Errors refer to it as field.
-func (d *Decoder) tagString(s *scanner, field string) (text string, problem, err error) {
-	s.skipSpace()
-	if s.peek() != '"' {
-		if field == "tags key" {
-			return "", nil, s.syntax("expected a tag's key in quotes")
-		}
-		return "", fault.Field(field, "is "+s.kind(), "a string"), nil
-	}
-	raw, escaped, err := s.scanString()
-	if err != nil || !escaped {
-		return string(raw), nil, err
-	}
-	var ok bool
-	d.unescaped, ok = unescape(d.unescaped[:0], raw)
-	if !ok {
-		return "", fault.Field(field, "holds a bad escape", "a valid JSON string"), nil
-	}
-	return string(d.unescaped), nil, nil
 }
 
 // kind names the kind of the next value, for messages.

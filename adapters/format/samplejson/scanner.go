@@ -174,6 +174,22 @@ func (s *scanner) takeNull() bool {
 	return false
 }
 
+// takeEmptyArray skips [] if it is next, and reports whether it was.
+func (s *scanner) takeEmptyArray() bool {
+	if s.peek() != '[' {
+		return false
+	}
+	start := s.pos
+	s.pos++
+	s.skipSpace()
+	if s.peek() != ']' {
+		s.pos = start
+		return false
+	}
+	s.pos++
+	return true
+}
+
 // syntax returns a JSON syntax error at the scanner's position.
 func (s *scanner) syntax(problem string) error {
 	read := s.data[:min(s.pos, len(s.data))]
