@@ -222,6 +222,14 @@ func TestUntidyTables(t *testing.T) {
 	}
 }
 
+// TestLogWithoutHeader follows the printed command, and repeats it when the log has grown.
+func TestLogWithoutHeader(t *testing.T) {
+	s := newShop(t)
+	const log = "2025-10-01 10:00,20.5\nsensor failed\n2025-10-01 10:05,21\n"
+	s.followAll(s.imports(log, cli.ExitUsage), 1, "table", [2]int{2, 4150})
+	s.followAll(s.imports(log+"2025-10-01 10:10,22\n", cli.ExitUsage), 1, "table", [2]int{3, 6350})
+}
+
 // TestForgottenZone imports a longer export without the zone with which the first one is stored.
 func TestForgottenZone(t *testing.T) {
 	s := newShop(t)

@@ -28,6 +28,7 @@ type UploaderFactory func(outbound.ImportTarget, outbound.Spool) inbound.Uploade
 type importOptions struct {
 	newUploader                UploaderFactory
 	file                       samplefile.Options
+	header                     string
 	timeZone, precision        string
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
@@ -42,7 +43,7 @@ func (c *factory) importCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE [FILE...]",
 		Short: "import samples from files, Prometheus data directories, or standard input (-)",
-		Long: "Reads CSV and other tables with a header, JSON, line protocol, the Prometheus text format, " +
+		Long: "Reads CSV and other tables, JSON, line protocol, the Prometheus text format, " +
 			"and the exports of InfluxDB,\n" +
 			"VictoriaMetrics and Grafana, also compressed with gzip or zstd. --dry-run shows how a file is parsed.\n" +
 			"In a table, the time, value and tag columns are detected from their names and cells. " +
@@ -57,6 +58,8 @@ func (c *factory) importCommand() *cobra.Command {
 		"file `format`: csv, ndjson (any JSON), influx or prometheus; default: detected")
 	flags.StringVar(&o.file.Metric, "metric", "",
 		"metric `name` for a table; default: its metric_name column, or the names of the value columns")
+	flags.StringVar(&o.header, "header", "",
+		"comma-separated `names` of all columns of a table without a header, such as time,celsius")
 	flags.StringArrayVar(&o.file.Times, "time", nil, "time `column` of a table; give it twice for date and time of day")
 	flags.StringArrayVar(&o.file.Values, "value", nil,
 		"value `column` of a table; default: value, or all numeric columns that are not tags")
@@ -122,6 +125,11 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 		o.file.Decimal = ','
 	case o.decimalPoint:
 		o.file.Decimal = '.'
+	}
+	if s.isSet("header") {
+		if o.file.Header, err = samplefile.ParseHeader(o.header); err != nil {
+			return err
+		}
 	}
 	if o.file.Zone, err = zoneOf("--time-zone", o.timeZone); err != nil {
 		return err

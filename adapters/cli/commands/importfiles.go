@@ -42,7 +42,7 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	}
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
-		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text")
+		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header")
 	return s.importHistory(ctx, directories, o)
 }
 
@@ -149,6 +149,9 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 	}
 	if !in.IsTable() && in.Format != formatParquet {
 		flags = append(flags, "id")
+	}
+	if in.Format != samplefile.FormatTable {
+		flags = append(flags, "header")
 	}
 	switch in.Format {
 	case samplefile.FormatInflux:

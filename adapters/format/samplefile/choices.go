@@ -91,10 +91,19 @@ func (c *columns) askForTime(stats []columnStats) error {
 		choices...)
 }
 
+// metricOfFile returns the name of a file without its extensions, or "" if it has none.
+func metricOfFile(path string) string {
+	name := extensions.ReplaceAllString(filepath.Base(path), "")
+	if name == "-" || name == "." {
+		return ""
+	}
+	return name
+}
+
 // askForMetric offers the name of the file.
 func askForMetric(problem error, o Options) error {
-	name := extensions.ReplaceAllString(filepath.Base(o.Name), "")
-	if name == "-" || name == "." || name == "" {
+	name := metricOfFile(o.Name)
+	if name == "" {
 		return problem
 	}
 	return stop(problem, guess.NewChoice("to name the metric after the file", "metric", name))

@@ -19,6 +19,8 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 	o.keepsSeries = true
 	for _, flag := range c.Flags {
 		switch flag.Name {
+		case "header":
+			o.Header, err = ParseHeader(flag.Values[0])
 		case "time":
 			o.Times = flag.Values
 		case "value":
@@ -43,8 +45,11 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 		default:
 			return o, errors.New("no option for the flag --" + flag.Name)
 		}
+		if err != nil {
+			return o, err
+		}
 	}
-	return o, err
+	return o, nil
 }
 
 func stop(problem error, choices ...guess.Choice) error {

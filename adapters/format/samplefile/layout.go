@@ -6,6 +6,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -23,7 +24,7 @@ type layout struct {
 	separator byte
 	header    []string // the column names
 	written   []string // the same, untrimmed
-	line      int      // of the header
+	line      int      // of the header; 0 if Options.Header gives it
 	dataLine  int      // the first with data, if totals precede it, or if any row does and the user has named the time
 	totalLine int      // of the totals right below the header, or 0
 	isEmpty   bool     // at most a row of units follows the header
@@ -72,6 +73,9 @@ func layoutOf(head string, o Options) (best layout, err error) {
 		found := headRows(head, separator)
 		count, width := usualWidth(found)
 		hasNames := width > 1 && len(named) > 0 && rowWith(found, named) >= 0
+		if o.Header != nil {
+			hasNames = width == len(o.Header) && slices.ContainsFunc(found, row.isData)
+		}
 		isBetter := width > 1 && (count > most || (count == most && width > widest))
 		if hasNames != isNamed { // Decimal commas and quoted line breaks may look like more rows.
 			isBetter = hasNames
@@ -92,11 +96,13 @@ func layoutOf(head string, o Options) (best layout, err error) {
 				"or ndjson, influx or prometheus",
 				read[0].line, quote(read[0].cells[0]))
 	}
+	if o.Header != nil {
+		return layoutByHeader(read, best.separator, o)
+	}
 	wanted := withoutEmpty(slices.Concat(o.Times, o.Values, o.Tags))
 	at := headerOf(read, widest, wanted)
 	if (at < 0 && namesBelow(read, 0) < 0) || isMessageAboveData(read, at, widest) {
-		return best, stop(invalid("line %d is %s; expected a line with the names of the columns first",
-			read[0].line, quote(strings.Join(read[0].cells, string(best.separator)))), aboveTextLines(read, widest)...)
+		return best, askForHeader(read, best.separator, widest, o)
 	}
 	if at, err = checkHeader(read, max(at, 0), wanted); err != nil {
 		return best, err
@@ -119,12 +125,25 @@ func layoutOf(head string, o Options) (best layout, err error) {
 	if hasTotals {
 		best.totalLine, own = own[0].line, own[1:]
 	}
-	for _, r := range own {
-		if !best.comments.isComment(r) && (!o.SkipText || !isTextLine(r.cells)) {
-			best.rows = append(best.rows, r.cells)
+	best.addRows(own, o)
+	return best, nil
+}
+
+// addRows adds those rows of the head from which the roles of the columns are inferred.
+func (l *layout) addRows(rows []row, o Options) {
+	for _, r := range rows {
+		if !l.comments.isComment(r) && (!o.SkipText || !isTextLine(r.cells)) {
+			l.rows = append(l.rows, r.cells)
 		}
 	}
-	return best, nil
+}
+
+// headerPlace says where the names of the columns are, for messages.
+func (l *layout) headerPlace() string {
+	if l.line == 0 {
+		return "in --header"
+	}
+	return "on line " + strconv.Itoa(l.line)
 }
 
 func withoutEmpty(names []string) []string {

@@ -26,6 +26,7 @@ type Options struct {
 	Name                string         // of the file
 	Format              string         // one of the format names
 	Metric              string         // the metric name
+	Header              []string       // names of all columns of a table that has none
 	Times, Values, Tags []string       // names of columns; the tag "" names none, so that none is inferred
 	ID                  string         // name of the column with event IDs
 	Decimal             byte           // the decimal mark

@@ -54,6 +54,7 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 	t, err := tableOf(l, text, o)
 	switch {
 	case !l.isEmpty:
+		err = l.offerHeaderInstead(err, o)
 	case err != nil: // Without rows, no column has times or numbers.
 		return nil, invalid("the file has only a header, on line %d; expected rows below it", l.line)
 	default:
@@ -277,8 +278,8 @@ func (t *table) next() ([]string, error) {
 		if len(cells) > len(t.names) {
 			if !isEmptyRow(cells[len(t.names):]) {
 				return nil, t.offerSkipping(cells, invalid(
-					"line %d has %d cells; expected %d, as the columns have names on line %d",
-					t.rows.first, len(cells), len(t.names), t.line))
+					"line %d has %d cells; expected %d, as the columns have names %s",
+					t.rows.first, len(cells), len(t.names), t.headerPlace()))
 			}
 			cells = cells[:len(t.names)]
 		}
