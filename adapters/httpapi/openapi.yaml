@@ -4,7 +4,8 @@ info:
   version: "1"
   description: >-
     A distributed time series store. Every node serves every request. docs/api.md explains the parameters with
-    examples; this file lists all paths, and tests validate the server's responses against it.
+    examples; this file lists all paths, and tests validate the server's responses against it. Later releases may add
+    fields to any response, so clients must ignore those that they do not know.
   license: {name: See the repository}
 servers:
   - url: http://localhost:{port}
@@ -132,7 +133,6 @@ paths:
                   - $ref: "#/components/schemas/Aggregate"
                   - type: object
                     required: [results]
-                    additionalProperties: false
                     properties: {results: {type: array, items: {$ref: "#/components/schemas/Aggregate"}}}
         default: {$ref: "#/components/responses/Error"}
   /samples:
@@ -276,14 +276,12 @@ paths:
               schema:
                 type: object
                 required: [truncated]
-                additionalProperties: false
                 properties:
                   series:
                     type: array
                     items:
                       type: object
                       required: [metric_name, tags]
-                      additionalProperties: false
                       properties: {metric_name: {type: string}, tags: {$ref: "#/components/schemas/Tags"}}
                   metrics: {$ref: "#/components/schemas/Names"}
                   tag_keys: {$ref: "#/components/schemas/Names"}
@@ -310,21 +308,18 @@ paths:
               schema:
                 type: object
                 required: [truncated]
-                additionalProperties: false
                 properties:
                   metrics:
                     type: array
                     items:
                       type: object
                       required: [metric_name, series]
-                      additionalProperties: false
                       properties: {metric_name: {type: string}, series: {type: integer}}
                   tags:
                     type: array
                     items:
                       type: object
                       required: [tag, values, exact]
-                      additionalProperties: false
                       properties:
                         tag: {type: string}
                         values: {type: integer, description: Distinct values in all shards}
@@ -335,7 +330,6 @@ paths:
                     items:
                       type: object
                       required: [value, series]
-                      additionalProperties: false
                       properties: {value: {type: string}, series: {type: integer}}
                   exact: {type: boolean, description: "If false, the numbers of series are lower bounds"}
                   truncated: {type: boolean}
@@ -854,7 +848,6 @@ paths:
               schema:
                 type: object
                 required: [cluster, config, uptime, versionInfo, delivery]
-                additionalProperties: false
                 properties:
                   cluster:
                     type: object
@@ -956,7 +949,6 @@ paths:
                 items:
                   type: object
                   required: [labels, routeLabels, receiver, alerts]
-                  additionalProperties: false
                   properties:
                     labels: {$ref: "#/components/schemas/Labels"}
                     routeLabels: {$ref: "#/components/schemas/Labels"}
@@ -994,7 +986,7 @@ paths:
       responses:
         "200":
           description: The silence is in effect on all nodes
-          content: {application/json: {schema: {type: object, required: [silenceID], additionalProperties: false, properties: {silenceID: {type: string}}}}}
+          content: {application/json: {schema: {type: object, required: [silenceID], properties: {silenceID: {type: string}}}}}
         default: *alertmanagerError
   /api/v2/silence/{id}:
     parameters: [{name: id, in: path, required: true, schema: {type: string}, example: 8b7c2f6e-3f0a-4c57-9f60-5a2f1c0de123}]
@@ -1031,14 +1023,12 @@ paths:
               schema:
                 type: object
                 required: [receivers]
-                additionalProperties: false
                 properties:
                   receivers:
                     type: array
                     items:
                       type: object
                       required: [receiver, accepted, error]
-                      additionalProperties: false
                       properties: {receiver: {type: string}, accepted: {type: boolean}, error: {type: string, nullable: true}}
                   untested:
                     type: array
@@ -1061,7 +1051,6 @@ paths:
               schema:
                 type: object
                 required: [alerts, missing_groups]
-                additionalProperties: false
                 properties:
                   missing_groups: {type: integer, description: Rule groups whose alerts are missing or out of date}
                   alerts:
@@ -1069,7 +1058,6 @@ paths:
                     items:
                       type: object
                       required: [name, severity, active, suppressed]
-                      additionalProperties: false
                       properties:
                         name: {type: string}
                         severity: {type: string}
@@ -1092,7 +1080,6 @@ paths:
               schema:
                 type: object
                 required: [jobs, missing_nodes]
-                additionalProperties: false
                 properties:
                   missing_nodes: {type: array, items: {type: string}, description: Nodes whose targets are missing}
                   jobs:
@@ -1100,7 +1087,6 @@ paths:
                     items:
                       type: object
                       required: [job, targets, up, down]
-                      additionalProperties: false
                       properties:
                         job: {type: string}
                         targets: {type: integer, description: Including those that were not scraped yet}
@@ -1126,7 +1112,6 @@ paths:
               schema:
                 type: object
                 required: [metrics, series, samples_per_second, truncated]
-                additionalProperties: false
                 properties:
                   metrics: {type: integer}
                   series: {type: integer}
@@ -1166,7 +1151,6 @@ paths:
               schema:
                 type: object
                 required: [id, role, address]
-                additionalProperties: false
                 properties:
                   id: {type: string}
                   role: {$ref: "#/components/schemas/Role"}
@@ -1190,7 +1174,6 @@ paths:
               schema:
                 type: object
                 required: [id, state, replicas]
-                additionalProperties: false
                 properties: {id: {type: string}, state: {type: string, enum: [draining]}, replicas: {type: integer}}
         "204": {description: The node has left}
         default: {$ref: "#/components/responses/Error"}
@@ -1208,14 +1191,12 @@ paths:
               schema:
                 type: object
                 required: [moves, under_way]
-                additionalProperties: false
                 properties:
                   moves:
                     type: array
                     items:
                       type: object
                       required: [group, from, to]
-                      additionalProperties: false
                       properties: {group: {type: string}, from: {type: string, nullable: true}, to: {type: string, nullable: true}}
                   under_way: {type: integer}
         default: {$ref: "#/components/responses/Error"}
@@ -1433,7 +1414,6 @@ paths:
               schema:
                 type: object
                 required: [equal, result, shards]
-                additionalProperties: false
                 properties:
                   equal: {type: boolean}
                   result: {$ref: "#/components/schemas/Verdict"}
@@ -1443,7 +1423,6 @@ paths:
                     items:
                       type: object
                       required: [shard, index, equal, result, digests]
-                      additionalProperties: false
                       properties:
                         shard: {type: integer}
                         index: {type: integer, description: The log index at which the replicas were compared}
@@ -1467,7 +1446,7 @@ paths:
           description: Done
           content:
             application/json:
-              schema: {type: object, required: [flushed], additionalProperties: false, properties: {flushed: {type: boolean}}}
+              schema: {type: object, required: [flushed], properties: {flushed: {type: boolean}}}
         default: {$ref: "#/components/responses/Error"}
   /cluster/backup:
     get:
@@ -1513,7 +1492,6 @@ paths:
               schema:
                 type: object
                 required: [state]
-                additionalProperties: false
                 properties: {state: {type: string, enum: [changed, changing]}, waits_for: {$ref: "#/components/schemas/Names"}}
         "202": *keyChange
         default: {$ref: "#/components/responses/Error"}
@@ -1528,7 +1506,7 @@ paths:
           description: The new format level
           content:
             application/json:
-              schema: {type: object, required: [format_level], additionalProperties: false, properties: {format_level: {type: integer}}}
+              schema: {type: object, required: [format_level], properties: {format_level: {type: integer}}}
         default: {$ref: "#/components/responses/Error"}
   /queries:
     get:
@@ -1544,7 +1522,6 @@ paths:
               schema:
                 type: object
                 required: [running, slowest, most_time]
-                additionalProperties: false
                 properties:
                   running: {type: array, items: {$ref: "#/components/schemas/Query"}}
                   slowest: {type: array, items: {$ref: "#/components/schemas/Query"}}
@@ -1553,7 +1530,6 @@ paths:
                     items:
                       type: object
                       required: [route, query, count, total_ms, slowest_ms, samples_read]
-                      additionalProperties: false
                       properties:
                         route: {type: string}
                         query: {type: string}
@@ -1589,7 +1565,6 @@ paths:
               schema:
                 type: object
                 required: [files]
-                additionalProperties: false
                 properties:
                   files: {type: array, items: {$ref: "#/components/schemas/RuleFile"}}
         default: {$ref: "#/components/responses/Error"}
@@ -1645,14 +1620,12 @@ paths:
               schema:
                 type: object
                 required: [groups]
-                additionalProperties: false
                 properties:
                   groups:
                     type: array
                     items:
                       type: object
                       required: [name, rules]
-                      additionalProperties: false
                       properties:
                         name: {type: string}
                         interval: {type: string}
@@ -1704,7 +1677,6 @@ paths:
               schema:
                 type: object
                 required: [samples, complete]
-                additionalProperties: false
                 properties:
                   samples: {type: integer}
                   complete: {type: boolean}
@@ -1717,7 +1689,6 @@ paths:
                     items:
                       type: object
                       required: [record, tags, samples, from, to]
-                      additionalProperties: false
                       properties:
                         record: {type: string}
                         tags: {type: object, additionalProperties: {type: string}}
@@ -1730,7 +1701,6 @@ paths:
                     items:
                       type: object
                       required: [group, record, from]
-                      additionalProperties: false
                       properties:
                         group: {type: string}
                         record: {type: string}
@@ -1751,7 +1721,6 @@ paths:
               schema:
                 type: object
                 required: [dashboards]
-                additionalProperties: false
                 properties:
                   dashboards: {type: array, items: {$ref: "#/components/schemas/Dashboard"}}
         default: {$ref: "#/components/responses/Error"}
@@ -1776,7 +1745,6 @@ paths:
               schema:
                 type: object
                 required: [name, panels, converted, omitted, notes]
-                additionalProperties: false
                 properties:
                   name: {type: string}
                   panels: {type: integer, description: The panels in the file}
@@ -1786,7 +1754,6 @@ paths:
                     items:
                       type: object
                       required: [reason]
-                      additionalProperties: false
                       properties: {panel: {type: string}, reason: {type: string}}
                   notes: *remarks
         default: {$ref: "#/components/responses/Error"}
@@ -1956,7 +1923,6 @@ components:
           schema:
             type: object
             required: [error]
-            additionalProperties: false
             properties:
               error:
                 type: object
@@ -2013,7 +1979,6 @@ components:
     Dashboard:
       type: object
       required: [name, revision, charts]
-      additionalProperties: false
       properties:
         name: {type: string}
         revision: {type: integer, description: Increases with each change}
@@ -2028,7 +1993,6 @@ components:
       maxItems: 1000
       items:
         type: object
-        additionalProperties: false
         properties: {panel: {type: string}, reason: {type: string}}
     Variables:
       type: array
@@ -2037,7 +2001,6 @@ components:
       items:
         type: object
         required: [name]
-        additionalProperties: false
         properties:
           name: {type: string, pattern: "^[A-Za-z][A-Za-z0-9_]*$", maxLength: 64, description: Charts refer to it as $name}
           label: {type: string, maxLength: 256, description: The label whose values are offered}
@@ -2061,7 +2024,6 @@ components:
       items:
         type: object
         required: [title, questions]
-        additionalProperties: false
         properties:
           title: {type: string}
           questions: {type: string, description: "The part of the console's URL after #/explore?"}
@@ -2073,7 +2035,6 @@ components:
     RuleDefinition:
       type: object
       required: [expr]
-      additionalProperties: false
       properties:
         record: {type: string}
         alert: {type: string}
@@ -2085,7 +2046,6 @@ components:
     RuleFile:
       type: object
       required: [name, groups]
-      additionalProperties: false
       properties:
         name: {type: string}
         groups:
@@ -2093,7 +2053,6 @@ components:
           items:
             type: object
             required: [name, interval, rules]
-            additionalProperties: false
             properties:
               name: {type: string}
               interval: {type: number, format: double, description: Seconds}
@@ -2102,7 +2061,6 @@ components:
     DeletionPreview:
       type: object
       required: [selectors]
-      additionalProperties: false
       properties:
         from: {type: string, format: date-time, description: Absent if the range has no start}
         to: {type: string, format: date-time, description: Absent if the range has no end}
@@ -2111,7 +2069,6 @@ components:
           items:
             type: object
             required: [selector, series, samples, exact, metrics]
-            additionalProperties: false
             properties:
               selector: {type: string, description: "The selector as it was understood, in PromQL"}
               series: {type: integer}
@@ -2146,12 +2103,10 @@ components:
     Receiver:
       type: object
       required: [name]
-      additionalProperties: false
       properties: {name: {type: string}, labels: {$ref: "#/components/schemas/Labels"}}
     RoutedAlert:
       type: object
       required: [labels, annotations, startsAt, endsAt, updatedAt, fingerprint, receivers, status]
-      additionalProperties: false
       properties:
         labels: {$ref: "#/components/schemas/Labels"}
         ruleLabels: {$ref: "#/components/schemas/Labels"}
@@ -2165,7 +2120,6 @@ components:
         status:
           type: object
           required: [state, silencedBy, inhibitedBy, mutedBy]
-          additionalProperties: false
           properties:
             state: {type: string, enum: [active, suppressed]}
             silencedBy: {$ref: "#/components/schemas/Names"}
@@ -2176,6 +2130,9 @@ components:
     Verdict: {type: string, enum: [equal, different, incomplete]}
     NewSample:
       type: object
+      description: >-
+        The server also takes a Unix time as timestamp, and whole numbers, booleans and null as tags. This schema has
+        one form of each, so that generated clients get plain types.
       required: [metric_name, value]
       additionalProperties: false
       properties:
@@ -2187,7 +2144,6 @@ components:
     Sample:
       type: object
       required: [metric_name, value, timestamp]
-      additionalProperties: false
       properties:
         metric_name: {type: string}
         value: {type: number, format: double}
@@ -2203,7 +2159,6 @@ components:
     Stored:
       type: object
       required: [stored]
-      additionalProperties: false
       properties:
         stored: {type: integer, description: By this request or before}
         added: *added
@@ -2226,7 +2181,6 @@ components:
       items:
         type: object
         required: [start, end, aggregations]
-        additionalProperties: false
         properties:
           start: {type: string, format: date-time}
           end: {type: string, format: date-time}
@@ -2236,7 +2190,6 @@ components:
     Aggregate:
       type: object
       required: [metric]
-      additionalProperties: false
       properties:
         metric: {type: string}
         approximate: {type: object, properties: {relative_error: {type: number, format: double}}, description: Only with approx=1}
@@ -2251,7 +2204,6 @@ components:
           items:
             type: object
             required: [tags]
-            additionalProperties: false
             properties:
               tags: {$ref: "#/components/schemas/Tags"}
               aggregations: {$ref: "#/components/schemas/Aggregations"}
@@ -2259,7 +2211,6 @@ components:
     Retention:
       type: object
       required: [default]
-      additionalProperties: false
       properties:
         default: {type: string, description: "30d, or 0 to keep everything"}
         size: {type: string, description: "The limit for the data of each node, such as 100GiB; missing or 0 for none"}
@@ -2270,12 +2221,10 @@ components:
           items:
             type: object
             required: [metric, keep]
-            additionalProperties: false
             properties: {metric: {type: string}, keep: {type: string}}
     Query:
       type: object
       required: [id, node, route, query, started, duration_ms]
-      additionalProperties: false
       properties:
         id: {type: string}
         node: {type: string}
@@ -2290,7 +2239,6 @@ components:
     Expiring:
       type: object
       required: [cluster_time, retention_time, samples, exact, spans]
-      additionalProperties: false
       properties:
         cluster_time: {type: string, format: date-time, description: The time on the cluster's clocks}
         retention_time: {type: string, format: date-time, description: The time that retention uses until the clocks are confirmed}
@@ -2301,14 +2249,12 @@ components:
           type: object
           description: The days that are estimated not to fit the size limit
           required: [first, last]
-          additionalProperties: false
           properties: {first: {type: string}, last: {type: string}}
         spans:
           type: array
           items:
             type: object
             required: [metric, keep, from, to, samples]
-            additionalProperties: false
             properties:
               metric: {type: string, description: The pattern of a rule; the last span covers all other metrics}
               keep: {type: string}
@@ -2321,7 +2267,6 @@ components:
                 items:
                   type: object
                   required: [name, samples]
-                  additionalProperties: false
                   properties:
                     name: {type: string}
                     samples: {type: integer}
@@ -2332,7 +2277,6 @@ components:
           items:
             type: object
             required: [rule, by, metrics]
-            additionalProperties: false
             properties:
               rule: {type: string, description: The pattern of the later rule}
               by: {type: string, description: The pattern of the rule that applies}
@@ -2340,7 +2284,6 @@ components:
     Health:
       type: object
       required: [status, message, node_id, role, shards, under_replicated]
-      additionalProperties: false
       properties:
         status: {type: string, enum: [healthy, degraded, starting, stopping]}
         message: {type: string}
@@ -2356,13 +2299,11 @@ components:
           items:
             type: object
             required: [code, message, since]
-            additionalProperties: false
             properties: {code: {type: string}, message: {type: string}, since: {type: string, format: date-time}}
         time: {type: string, format: date-time, description: "The cluster time, used for samples without a timestamp and for relative times such as from=-1h"}
     Replica:
       type: object
       required: [id, node]
-      additionalProperties: false
       properties:
         id: {type: integer}
         node: {type: string}
@@ -2374,7 +2315,6 @@ components:
     Cluster:
       type: object
       required: [cluster_id, epoch, format_level, mixed_versions, retention, nodes, meta, shards]
-      additionalProperties: false
       properties:
         cluster_id: {type: string}
         epoch: {type: integer, description: "The epoch of the cluster state; it increases with each change of nodes, replicas or retention"}
@@ -2386,7 +2326,6 @@ components:
           items:
             type: object
             required: [id, role, address, state, last_heard_ms, disk_free_bytes]
-            additionalProperties: false
             properties:
               id: {type: string}
               role: {$ref: "#/components/schemas/Role"}
@@ -2411,7 +2350,6 @@ components:
                 type: object
                 description: Its sealed files and the work on them, from its last report; omitted if there are neither
                 required: [files, bytes, scrubbed_bytes, seal_backlog_bytes, erase_backlog_bytes]
-                additionalProperties: false
                 properties:
                   files: {type: integer}
                   bytes: {type: integer}
@@ -2426,14 +2364,12 @@ components:
           type: object
           description: The Raft group that stores the cluster state
           required: [leader, members]
-          additionalProperties: false
           properties: {leader: {type: string, nullable: true}, members: {type: array, items: {$ref: "#/components/schemas/Replica"}}}
         shards:
           type: array
           items:
             type: object
             required: [shard, leader, epoch, settled, replicas]
-            additionalProperties: false
             properties:
               shard: {type: integer}
               leader: {type: string, nullable: true, description: The node that leads it; null if none is known}
@@ -2443,7 +2379,6 @@ components:
     PrometheusAnswer:
       type: object
       required: [status, data]
-      additionalProperties: false
       properties:
         status: {type: string, enum: [success]}
         data: {}

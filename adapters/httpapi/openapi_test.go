@@ -85,6 +85,44 @@ func TestClientsCanBeGenerated(t *testing.T) {
 	}
 }
 
+// responseSchemas returns all schemas in responses, each with an operation that uses it.
+func responseSchemas(doc *openapi3.T) map[*openapi3.Schema]string {
+	found := map[*openapi3.Schema]string{}
+	var add func(operation string, refs ...*openapi3.SchemaRef)
+	add = func(operation string, refs ...*openapi3.SchemaRef) {
+		for _, ref := range refs {
+			if ref == nil || found[ref.Value] != "" {
+				continue
+			}
+			s := ref.Value
+			found[s] = operation
+			add(operation, s.Items, s.AdditionalProperties.Schema)
+			add(operation, slices.Concat(s.OneOf, s.AnyOf, s.AllOf)...)
+			add(operation, slices.Collect(maps.Values(s.Properties))...)
+		}
+	}
+	for _, item := range doc.Paths.Map() {
+		for _, operation := range item.Operations() {
+			for _, described := range operation.Responses.Map() {
+				for _, content := range described.Value.Content {
+					add(operation.OperationID, content.Schema)
+				}
+			}
+		}
+	}
+	return found
+}
+
+// TestResponsesMayGainFields keeps a client that is generated from this release working with the next one.
+func TestResponsesMayGainFields(t *testing.T) {
+	for schema, operation := range responseSchemas(description(t)) {
+		if allowed := schema.AdditionalProperties.Has; allowed != nil && !*allowed {
+			t.Errorf("%s: remove additionalProperties: false from the response's object with %v", operation,
+				slices.Sorted(maps.Keys(schema.Properties)))
+		}
+	}
+}
+
 // exampleStarts matches the start of a request in a golden file, and contentTypes the content type at the end of a
 // header line.
 var (
@@ -102,6 +140,11 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 		openapi3filter.RegisterBodyDecoder(contentType, openapi3filter.PlainBodyDecoder)
 	}
 	doc := description(t)
+	for schema := range responseSchemas(doc) { // Clients must accept further fields, but we describe all that we send.
+		if len(schema.Properties) > 0 && schema.AdditionalProperties == (openapi3.AdditionalProperties{}) {
+			schema.WithoutAdditionalProperties()
+		}
+	}
 	router, err := gorillamux.NewRouter(doc)
 	if err != nil {
 		t.Fatal(err)
