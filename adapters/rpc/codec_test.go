@@ -42,6 +42,10 @@ func drawQuery(t *rapid.T) aggregate.Query {
 		window, err = calendar.LocalWindow(span, months,
 			[]calendar.Shift{{At: 5, Offset: 3600_000_000}, {At: 200, Offset: -1800_000_000}})
 	}
+	if err == nil && !window.IsZero() && rapid.Bool().Draw(t, "shifted") {
+		_, months, _, _ := window.Calendar()
+		window, err = window.WithOffset(calendar.WindowOffset{Months: months / 2, Micros: 30})
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,6 +185,25 @@ func TestManyGroups(t *testing.T) {
 	}
 	if !encodeQuery(q).GetManyGroups() {
 		t.Error("a node of that release would reject the query")
+	}
+}
+
+// TestShiftedWindowsAreSentOrRejected also covers nodes up to a1cfe700, which ignore the offset's field.
+func TestShiftedWindowsAreSentOrRejected(t *testing.T) {
+	for text, offset := range map[string]calendar.WindowOffset{"1h": {Micros: -5}, "1y": {Months: 3, Micros: 7}} {
+		w, errWindow := calendar.ParseWindowIn(text, calendar.Zone{})
+		w, errOffset := w.WithOffset(offset)
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), Window: w})
+		if errWindow != nil || errOffset != nil || err != nil {
+			t.Fatal(errWindow, errOffset, err)
+		}
+		m := encodeQuery(q)
+		if got, err := decodeQuery(m); err != nil || got.Window().Start(0) != w.Start(0) {
+			t.Errorf("%s: the window starts at %v, %v; want %v", text, got.Window().Start(0), err, w.Start(0))
+		}
+		if _, err := decodeUnshiftedWindow(m.GetWindowWidth(), m.GetCalendar()); !aggregate.IsUnknownWindow(err) {
+			t.Errorf("%s: an older node returns %v, want a rejection", text, err)
+		}
 	}
 }
 

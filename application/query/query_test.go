@@ -640,6 +640,24 @@ func TestNodeWithoutTimelines(t *testing.T) {
 	wantFault(t, err, fault.Unavailable, "older_node")
 }
 
+// TestNodeWithoutOffsets covers nodes up to a1cfe700, which reject the width that marks shifted windows.
+func TestNodeWithoutOffsets(t *testing.T) {
+	r := newRig(t)
+	_, rejection := calendar.WindowOf(-2)
+	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
+	r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(aggregate.Table{}, rejection)
+	w, errWindow := calendar.ParseWindow("1d")
+	w, errOffset := w.WithOffset(calendar.WindowOffset{Micros: 1})
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: cpu(t), Window: w})
+	if errWindow != nil || errOffset != nil || err != nil {
+		t.Fatal(errWindow, errOffset, err)
+	}
+	_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{
+		Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
+	})
+	wantFault(t, err, fault.Unavailable, "older_node")
+}
+
 // TestNodeWithoutNeighbours covers nodes of a1cfe700, which have timelines, but read no samples after the range.
 func TestNodeWithoutNeighbours(t *testing.T) {
 	r := newRig(t)

@@ -158,6 +158,10 @@ func TestCalendarWindowsTileTime(t *testing.T) {
 		if err != nil {
 			r.Fatalf("ParseWindowIn: %v", err)
 		}
+		w, err = w.WithOffset(calendar.WindowOffset{Micros: rapid.Int64Range(-2975, 2975).Draw(r, "offset") * 900e6})
+		if err != nil {
+			r.Fatalf("WithOffset: %v", err)
+		}
 		_, _, shifts, _ := w.Calendar()
 		at := metric.Timestamp(rapid.SampledFrom(shifts).Draw(r, "shift").At +
 			rapid.Int64Range(-2*86400, 2*86400).Draw(r, "off")*1_000_000)

@@ -30,6 +30,7 @@ type counterSignal struct {
 	interval time.Duration // the longest between two samples, outages aside
 	blind    []stretch     // around resets and replacements, where samples miss growth
 	outages  []stretch
+	times    []time.Time // of the samples, ascending
 }
 
 // total returns the requests up to a time.
@@ -71,6 +72,7 @@ func newCounterSignal(r *rand.Rand, app string, replica int, lines *[]string) *c
 			}
 		}
 		at := tick.Add(time.Duration(r.Int64N(int64(2*jitter+1))) - jitter).Truncate(time.Millisecond)
+		s.times = append(s.times, at)
 		*lines = append(*lines, fmt.Sprintf("requests_total,app=%s,pod=%d-%d value=%v %d", app, replica, pod,
 			max(0, s.total(at)-zero), at.UnixMilli()))
 	}

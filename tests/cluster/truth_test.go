@@ -141,6 +141,8 @@ type truthQuery struct {
 	from, to time.Time
 	onlyWeb  bool // through the restricted token
 	params   []string
+
+	width, offset time.Duration // of the windows
 }
 
 func (w *truth) query(metric, aggregations string) truthQuery {
@@ -160,8 +162,25 @@ func (w *truth) query(metric, aggregations string) truthQuery {
 	}
 	if window != "" {
 		q.params = append(q.params, "window", window, "timezone", w.zone.String(), "fill", []string{"", "0"}[w.IntN(2)])
+		q.width, _ = time.ParseDuration(strings.Replace(window, "1d", "24h", 1))
+		if w.IntN(2) == 0 { // 02:30 occurs twice on one of the days.
+			q.offset = []time.Duration{6 * time.Hour, -2 * time.Hour, 150 * time.Minute, 7 * time.Second}[w.IntN(4)]
+			q.params = append(q.params, "window_offset", q.offset.String())
+		}
 	}
 	return q
+}
+
+// checkBounds compares the starts and ends of windows with the local clock.
+func (w *truth) checkBounds(q truthQuery, bounds ...time.Time) {
+	w.t.Helper()
+	for _, at := range bounds {
+		hour, minute, second := at.In(w.zone).Clock()
+		clock := time.Duration(3600*hour+60*minute+second) * time.Second
+		if q.width > 0 && (clock-q.offset)%q.width != 0 {
+			w.t.Fatalf("%v: a window starts or ends at %v", q.params, at.In(w.zone))
+		}
+	}
 }
 
 // truthCell is a window of a result, cut to the range.
@@ -199,6 +218,9 @@ func (w *truth) read(q truthQuery) (cells []truthCell) {
 		return json.Unmarshal([]byte(r.Body), &result)
 	}))
 	for _, group := range append(result.Groups, result) {
+		for _, window := range group.Windows {
+			w.checkBounds(q, window.Start, window.End)
+		}
 		group.Start, group.End = q.from, q.to
 		for _, window := range append(group.Windows, group) {
 			c := truthCell{app: cmp.Or(group.Tags["app"], only), values: window.Aggregations}
@@ -230,11 +252,41 @@ func (w *truth) compare(place string) {
 			}
 		}
 		held += w.compareDevices(place)
+		w.compareCounts(place)
 	}
 	if sharp < rates/4 || held == 0 {
 		w.t.Errorf("%s: only %d of %d rates are known within 2 %%, and %d other values", place, sharp, rates, held)
 	}
 	w.t.Logf("%s: %d rates, %d of them within 2 %%; %d exact time-weighted windows", place, rates, sharp, held)
+}
+
+// compareCounts compares the numbers of samples in windows, which come from rollups where those fit the windows.
+func (w *truth) compareCounts(place string) {
+	w.t.Helper()
+	q := w.query("requests_total", "count")
+	countIn := func(c truthCell) (count float64) {
+		for _, s := range w.counters {
+			if c.has(s.app) {
+				first, _ := slices.BinarySearchFunc(s.times, c.start, time.Time.Compare)
+				end, _ := slices.BinarySearchFunc(s.times, c.end, time.Time.Compare)
+				count += float64(end - first)
+			}
+		}
+		return count
+	}
+	q.to = q.to.Add(time.Microsecond) // The request includes its last instant.
+	total := 0.0
+	for _, c := range w.read(q) {
+		got := *c.values["count"]
+		if want := countIn(c); got != want {
+			w.t.Fatalf("%s: %v: %q from %v has %v samples, want %v", place, q.params, c.app, c.start, got, want)
+		}
+		total += got
+	}
+	whole := truthCell{start: q.from, end: q.to, app: map[bool]string{true: "web"}[q.onlyWeb]}
+	if want := countIn(whole); total != want {
+		w.t.Fatalf("%s: %v: the windows have %v samples, want %v", place, q.params, total, want)
+	}
 }
 
 // speedIn returns the mean speed of a cell's counters, and how far the samples leave it open.

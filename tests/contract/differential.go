@@ -331,6 +331,13 @@ func anySpec(r *rapid.T) aggregate.QuerySpec {
 	if rapid.IntRange(0, 3).Draw(r, "calendar") == 0 {
 		spec.Window = anyCalendar(r)
 	}
+	if !spec.Window.IsZero() && rapid.IntRange(0, 2).Draw(r, "shifted") == 0 {
+		seconds := rapid.SampledFrom([]int64{7, -60, 1800, 3600}).Draw(r, "window_offset")
+		var err error
+		if spec.Window, err = spec.Window.WithOffset(calendar.WindowOffset{Micros: seconds * second}); err != nil {
+			r.Fatalf("WithOffset: %v", err)
+		}
+	}
 	if rapid.Bool().Draw(r, "ranged") {
 		spec.Range = anyRange(r)
 	}

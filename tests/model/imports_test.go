@@ -95,16 +95,24 @@ func (w *world) importEvents(m mode, samples []oracle.Sample) error {
 func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
 	args := []string{"--tag", "host"} // Hosts share IDs.
 	format, files := pick(w, "ndjson", "csv"), pick(w, 1, 1, 2, 3)
+	header := ""
 	for part := range slices.Chunk(rows, 1+len(rows)/files) {
 		text := encodeNDJSON(kind, part)
 		if format == "csv" {
 			text = encodeCSV(part)
+			if files == 1 && w.oneIn(2) {
+				header, text, _ = strings.Cut(text, "\n")
+			}
 		}
 		args = append(args, w.writeFile(w.unique("import")+"."+format, text))
 	}
 	name := fmt.Sprint(len(args)-2, " ", format)
 	if format == "csv" {
 		args = append(args, "--metric", string(kind))
+	}
+	if header != "" {
+		name += " --header"
+		args = append(args, "--header", header)
 	}
 	if m == replacing {
 		name += " --replace"

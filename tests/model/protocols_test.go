@@ -35,6 +35,7 @@ const (
 
 var (
 	events       = protocol{oracle.Events, "/metrics", jsonType, time.Microsecond, oracle.NativeJSON, oracle.Model.Add}
+	unixEvents   = protocol{oracle.Events, "/metrics", jsonType, time.Microsecond, oracle.UnixJSON, oracle.Model.Add}
 	deltas       = protocol{oracle.Deltas, otlpPath, jsonType, time.Millisecond, oracle.OTLPDeltas, oracle.Model.Add}
 	lineProtocol = protocol{oracle.Gauge, "/write", "text/plain", time.Microsecond, oracle.Lines, oracle.Model.Replace}
 	histograms   = protocol{latency, otlpPath, jsonType, time.Second, encodeHistograms, oracle.Model.Replace}

@@ -55,22 +55,32 @@ func (w *world) reachOf(q oracle.Query) reach {
 
 // aggregating returns the step that compares a random aggregation through one interface.
 func aggregating(reader oracle.Reader) func(*world) error {
-	return func(w *world) error {
-		q := w.query(numericKinds)
-		if len(w.samples[q.Kind]) == 0 {
+	return func(w *world) error { return w.compareAggregation(reader, w.query(numericKinds)) }
+}
+
+// readShifted compares windows with an offset.
+func (w *world) readShifted() error {
+	q := w.query(numericKinds)
+	q.Window = pick(w, "1d", "1w", "1mo")
+	q.Offset = pick(w, 6*time.Hour, -2*time.Hour, 330*time.Minute, 14*day, 3*day+time.Second)
+	w.notef("in windows of %s, shifted by %v", q.Window, q.Offset)
+	return w.compareAggregation(pick(w, oracle.Aggregate, oracle.Aggregate, queryCommand), q)
+}
+
+func (w *world) compareAggregation(reader oracle.Reader, q oracle.Query) error {
+	if len(w.samples[q.Kind]) == 0 {
+		return errSkip
+	}
+	return w.read(w.reachOf(q), func(ctx context.Context, c *node.Client) error {
+		got, err := reader(ctx, c, q)
+		if errors.Is(err, errors.ErrUnsupported) {
 			return errSkip
 		}
-		return w.read(w.reachOf(q), func(ctx context.Context, c *node.Client) error {
-			got, err := reader(ctx, c, q)
-			if errors.Is(err, errors.ErrUnsupported) {
-				return errSkip
-			}
-			if differences := w.samples.Differences(q, got); err == nil && differences != nil {
-				return fmt.Errorf("%s of %s: %s", q.Function, q.Kind, strings.Join(differences, "; "))
-			}
-			return err
-		})
-	}
+		if differences := w.samples.Differences(q, got); err == nil && differences != nil {
+			return fmt.Errorf("%s of %s: %s", q.Function, q.Kind, strings.Join(differences, "; "))
+		}
+		return err
+	})
 }
 
 // readOverTime compares a rate or a time-weighted value. Its range has ended, so the result does not depend on now.

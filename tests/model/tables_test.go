@@ -46,6 +46,7 @@ type row struct {
 var operations = []row{
 	{name: "history", weight: 0.5, do: (*world).writeHistory},
 	{name: "write-events", weight: 4, do: events.writeOpen},
+	{name: "write-unix-times", weight: 1, do: unixEvents.writeOpen},
 	{name: "write-lines", weight: 3, do: lineProtocol.writeOpen},
 	{name: "write-remote", weight: 3, do: remoteWrite.writeOpen},
 	{name: "write-deltas", weight: 3, do: deltas.writeOpen},
@@ -159,6 +160,7 @@ var readers = []row{
 	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},
 	{name: "read-sql-scan", weight: 1, do: aggregating(oracle.SQLScan)},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
+	{name: "read-shifted", weight: 2, do: (*world).readShifted},
 	{name: "read-cli", weight: 0.5, do: aggregating(queryCommand)},
 	{name: "read-samples", weight: 5, do: (*world).readSamples},
 	{name: "read-ids", weight: 2, do: (*world).readIDs},

@@ -17,6 +17,8 @@ func TestMonthlyReport(t *testing.T) {
 
 		"-o csv --time-zone Europe/Berlin --spreadsheet":            "\n2025-10-01,123456.78\n2025-11-01,0.05\n",
 		"-o csv --timezone Europe/Berlin --spreadsheet --window 1d": "\n2025-10-01,123456.78\n",
+		"-o csv --timezone CET --spreadsheet --window-offset 14d":   "\n2025-10-01,123456.78\n",
+		"-o csv --timezone CET --spreadsheet --window-offset 6h":    "\n2025-10-01 00:00:00,123456.78\n",
 		"-o csv --timezone Europe/Berlin --spreadsheet --window 6h": "\n2025-10-01 00:00:00,123456.78\n",
 	} {
 		code, out, errs := f.run(strings.Fields("query eur --agg sum --window 1mo " + flags)...)

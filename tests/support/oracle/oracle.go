@@ -52,9 +52,10 @@ func (m Model) Replace(kind Kind, samples []Sample) {
 // Query is an aggregation, independent of any interface.
 type Query struct {
 	Kind        Kind
-	Function    string    // count, sum, avg, min, max or increase; or one of DifferencesOverTime
-	From, Until time.Time // whole seconds; Until is exclusive
-	Window      string    // 1d, 1w, 1mo, or "" for the whole range
+	Function    string        // count, sum, avg, min, max or increase; or one of DifferencesOverTime
+	From, Until time.Time     // whole seconds; Until is exclusive
+	Window      string        // 1d, 1w, 1mo, or "" for the whole range
+	Offset      time.Duration // of the windows, to a local time that is never skipped or repeated
 	Zone        *time.Location
 	Host        string // "" selects all
 	ByHost      bool
@@ -62,17 +63,20 @@ type Query struct {
 
 // window returns the calendar window of a time.
 func (q Query) window(at time.Time) (start, end time.Time) {
-	year, month, day := at.In(q.Zone).Date()
-	start = time.Date(year, month, day, 0, 0, 0, 0, q.Zone)
+	_, ahead := at.In(q.Zone).Zone()
+	date := at.UTC().Add(time.Duration(ahead)*time.Second - q.Offset)
+	year, month, day := date.Date()
+	startOf := func(month time.Month, day int) time.Time {
+		return time.Date(year, month, day, 0, 0, int(q.Offset.Seconds()), 0, q.Zone)
+	}
 	switch q.Window {
 	case "1d":
-		return start, start.AddDate(0, 0, 1)
+		return startOf(month, day), startOf(month, day+1)
 	case "1w":
-		start = start.AddDate(0, 0, -(int(start.Weekday())+6)%7)
-		return start, start.AddDate(0, 0, 7)
+		day -= (int(date.Weekday()) + 6) % 7
+		return startOf(month, day), startOf(month, day+7)
 	case "1mo":
-		start = start.AddDate(0, 0, 1-day)
-		return start, start.AddDate(0, 1, 0)
+		return startOf(month, 1), startOf(month+1, 1)
 	}
 	return q.From, q.Until
 }

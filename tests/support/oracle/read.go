@@ -30,6 +30,9 @@ func Aggregate(ctx context.Context, c *node.Client, q Query) (Result, error) {
 	if q.Window != "" {
 		params = append(params, "window", q.Window, "timezone", q.Zone.String())
 	}
+	if q.Offset != 0 {
+		params = append(params, "window_offset", q.Offset.String())
+	}
 	if q.Host != "" {
 		params = append(params, "tag.host", q.Host)
 	}
@@ -146,6 +149,9 @@ func CLI(binary string) Reader {
 			"-o", "csv", "--agg", q.Function, "--from", from, "--to", to, "--timezone", q.Zone.String())
 		if q.Window != "" {
 			cmd.Args = append(cmd.Args, "--window", q.Window)
+		}
+		if q.Offset != 0 {
+			cmd.Args = append(cmd.Args, "--window-offset", q.Offset.String())
 		}
 		if q.Host != "" {
 			cmd.Args = append(cmd.Args, "--tag", "host="+q.Host)

@@ -58,6 +58,16 @@ func NativeJSON(kind Kind, samples []Sample) string {
 	}) + "]"
 }
 
+// UnixJSON is NativeJSON with Unix times, and a tag that is not set.
+func UnixJSON(kind Kind, samples []Sample) string {
+	spellings := []string{`"tags":{`, `"tags":{"region":null,`}
+	for _, s := range samples {
+		spellings = append(spellings, `"`+s.At.Format(time.RFC3339Nano)+`"`,
+			fmt.Sprintf("%d.%09d", s.At.Unix(), s.At.Nanosecond()))
+	}
+	return strings.NewReplacer(spellings...).Replace(NativeJSON(kind, samples))
+}
+
 func join(samples []Sample, separator string, format func(Sample) string) string {
 	parts := make([]string, len(samples))
 	for i, s := range samples {
