@@ -309,6 +309,9 @@ func (w *truth) compareDevices(place string) int {
 	w.t.Helper()
 	q, threshold := w.query("power", "integral,duration,time_avg"), []float64{0, 1000}[w.IntN(2)]
 	q.params = append(q.params, "where", fmt.Sprint("value>", threshold))
+	if q.from.Second() == 0 && q.to.Second() == 59 && q.width%time.Minute == 0 && q.offset%time.Minute == 0 {
+		q.to = q.to.Add(time.Second) // Such a range includes all of its last second.
+	}
 	truthOf := func(c truthCell) (energy, seconds float64) {
 		for _, d := range w.devices {
 			if c.has(d.app) {
