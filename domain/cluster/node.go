@@ -6,8 +6,10 @@
 //   - State.Plan returns the moves that repair and balance the placements. State.Apply carries one out.
 //   - NextStep returns the next change of a Raft group's configuration on its way to the placement.
 //
-// Nothing here has a clock or does I/O, so both are tested with random histories. A State must not be changed while
-// another goroutine reads it: change a Clone. The loops that use this package are in application/cluster.
+// Progress decides for operators whether a node is safe to stop.
+//
+// Nothing here has a clock or does I/O, so plans and steps are tested with random histories. A State must not be
+// changed while another goroutine reads it: change a Clone. The loops that use this package are in application/cluster.
 package cluster
 
 import (

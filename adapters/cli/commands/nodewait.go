@@ -15,13 +15,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // The conditions of node wait.
 const (
-	safeToStop = "safe-to-stop"
-	caughtUp   = "caught-up"
+	safeToStop  = "safe-to-stop"
+	safeToEmpty = "safe-to-empty"
+	caughtUp    = "caught-up"
 )
 
 const (
@@ -33,15 +35,17 @@ const (
 func (c *factory) nodeWait() *cobra.Command {
 	var w nodeWaiter
 	cmd := c.clientCommand(&cobra.Command{
-		Use: "wait [NODE]", Short: "wait until a node can be stopped, or has caught up; exit code 0 once it is so",
+		Use:   "wait [NODE]",
+		Short: "wait until a node can be stopped or emptied, or has caught up; exit code 0 once it is so",
 		Long: "A node is safe to stop when every Raft group has a quorum of other replicas that are live and have " +
 			"caught up. Groups with fewer than three replicas never have one: the command says that they will " +
-			"pause, and succeeds. Without NODE, it is the node that responds.",
+			"pause, and succeeds. A node is safe to empty only if no group would pause, and no other node with its " +
+			"shards reports a corrupt replica. Without NODE, it is the node that responds.",
 		ValidArgsFunction: c.completeNodes(),
 	}, func(ctx context.Context, s *session) error { return w.run(ctx, s) })
-	cmd.Flags().StringVar(&w.until, "until", "", "the `condition`: safe-to-stop or caught-up; required")
+	cmd.Flags().StringVar(&w.until, "until", "", "the `condition`: safe-to-stop, safe-to-empty or caught-up; required")
 	cmd.Flags().DurationVar(&w.timeout, "timeout", waitTimeoutDefault, "exit with 1 after this long; 0 checks once")
-	cli.CompleteFlag(cmd, "until", cli.CompleteValues(safeToStop, caughtUp))
+	cli.CompleteFlag(cmd, "until", cli.CompleteValues(safeToStop, safeToEmpty, caughtUp))
 	return cmd
 }
 
@@ -49,21 +53,22 @@ func (c *factory) nodeWait() *cobra.Command {
 type nodeWaiter struct {
 	until   string
 	timeout time.Duration
-	node    string // "" until the responding node has said its name
+	name    string         // "" until the responding node has said it
+	node    cluster.NodeID // the member with that name, once fetch has succeeded
 }
 
 func (w *nodeWaiter) run(ctx context.Context, s *session) error {
-	if w.until != safeToStop && w.until != caughtUp {
-		return fault.Field("--until", "is "+strconv.Quote(w.until), safeToStop+" or "+caughtUp)
+	if w.until != safeToStop && w.until != safeToEmpty && w.until != caughtUp {
+		return fault.Field("--until", "is "+strconv.Quote(w.until), safeToStop+", "+safeToEmpty+" or "+caughtUp)
 	}
 	if w.timeout < 0 {
 		return fault.Field("--timeout", "is "+w.timeout.String(), "a duration such as 10m")
 	}
 	if len(s.args) > 0 {
-		w.node = s.args[0]
+		w.name = s.args[0]
 	}
 	deadline := time.Now().Add(w.timeout)
-	var before *replicationResponse
+	var before *cluster.Survey
 	for shown := ""; ; {
 		now, err := w.fetch(ctx, s)
 		var obstacle string
@@ -73,9 +78,9 @@ func (w *nodeWaiter) run(ctx context.Context, s *session) error {
 		case err != nil:
 			obstacle = show.Escape(fault.From(err).Message())
 		case before != nil:
-			found := w.check(progress{before: before, now: now})
-			if obstacle = show.Escape(found.String()); obstacle == "" {
-				return s.outf("%s", show.Escape(w.success(now)))
+			found := w.check(cluster.Progress{Before: before, Now: now, Interval: waitRound})
+			if obstacle = describeObstacles(found); obstacle == "" {
+				return s.outf("%s", w.success(now))
 			}
 		}
 		if obstacle != "" && !time.Now().Before(deadline) {
@@ -99,18 +104,18 @@ func isWorthWaiting(err error) bool {
 }
 
 // fetch returns the state of a cluster that has the node.
-func (w *nodeWaiter) fetch(ctx context.Context, s *session) (*replicationResponse, error) {
+func (w *nodeWaiter) fetch(ctx context.Context, s *session) (*cluster.Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var err error
-	if w.node == "" {
+	if w.name == "" {
 		var h healthResponse
 		h, err = fetchJSON[healthResponse](
 			ctx,
 			s,
 			client.Request{Path: "/health", Accept: http.StatusServiceUnavailable},
 		)
-		w.node = h.NodeID
+		w.name = h.NodeID
 	}
 	var c replicationResponse
 	if err == nil {
@@ -124,28 +129,34 @@ func (w *nodeWaiter) fetch(ctx context.Context, s *session) (*replicationRespons
 	}
 	var members []string
 	for _, n := range c.Nodes {
-		members = append(members, n.ID)
+		if n.ID.String() == w.name {
+			w.node = n.ID
+			return c.survey(), nil
+		}
+		members = append(members, n.ID.String())
 	}
-	if !slices.Contains(members, w.node) {
-		return nil, noSuchNode(w.node, members)
-	}
-	return &c, nil
+	return nil, noSuchNode(w.name, members)
 }
 
-func (w *nodeWaiter) check(p progress) obstacles {
-	if w.until == caughtUp {
-		return p.obstaclesToCatchUp(w.node)
+func (w *nodeWaiter) check(p cluster.Progress) cluster.Obstacles {
+	switch w.until {
+	case caughtUp:
+		return p.ObstaclesToCatchUp(w.node)
+	case safeToEmpty:
+		return p.ObstaclesToEmpty(w.node)
 	}
-	return p.obstaclesToStop(w.node)
+	return p.ObstaclesToStop(w.node)
 }
 
-func (w *nodeWaiter) success(c *replicationResponse) string {
-	if w.until == caughtUp {
-		return w.node + " has caught up"
+func (w *nodeWaiter) success(s *cluster.Survey) string {
+	switch paused := s.PausedBy(w.node); {
+	case w.until == caughtUp:
+		return w.name + " has caught up"
+	case w.until == safeToEmpty:
+		return w.name + " can be emptied: a quorum of other nodes holds every shard"
+	case paused != cluster.GroupCount{}:
+		return fmt.Sprintf("%s can be stopped, but %s will pause until it is back, for lack of a spare replica",
+			w.name, describeGroupCount(paused))
 	}
-	if paused := c.pausedBy(w.node); paused != (groupCount{}) {
-		return fmt.Sprintf("%s can be stopped, but %v will pause until it is back, for lack of a spare replica",
-			w.node, paused)
-	}
-	return w.node + " can be stopped: every group keeps a quorum"
+	return w.name + " can be stopped: every group keeps a quorum"
 }
