@@ -189,7 +189,7 @@ test-large: # run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -shard-mb 50 -outage-mb 20 -archive-size-pods 100 \
 		-run '^Test(LargeShardMoves|BytesAfterAnOutage|ArchiveBoundsLocalSize)$$'
 	$(TEST) -count=1 -parallel 3 -timeout 30m -v ./tests/cluster -long \
-		-run '^Test(BytesToGateway|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
+		-run '^Test(BytesToGateway|FailingFlushes|NodeWithoutWebhook|WorkThatNoNodeCanDo)$$'
 
 .PHONY: test-radosgw
 test-radosgw: # run the archive and backups against Ceph's S3 gateway (apt install radosgw ceph-mon ceph-osd)

@@ -44,7 +44,7 @@ func (w *world) endure(f fault) error {
 	return inOrder(use, w.checkMonitoring, func() error { return w.awaitReport(f) }, w.writeThroughFullNode)
 }
 
-// writeThroughFullNode expects a node with a full disk to pass a write on, if the others have space.
+// writeThroughFullNode expects a node with a full disk or memory to pass a write on, if the others have space.
 func (w *world) writeThroughFullNode() error {
 	for _, n := range w.writableNodes() {
 		if w.faultOf(n.Name).full && !runsRelease(n) {

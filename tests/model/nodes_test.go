@@ -116,15 +116,17 @@ func (w *world) restartWith(n *fleet.Node, binary string) error {
 	return w.start(n)
 }
 
+// nodeWait returns a function that waits until a condition of that command holds.
+func (w *world) nodeWait(n *fleet.Node, until string) func() error {
+	return func() error {
+		return w.await(time.Minute, commandWith(nil, "node", "wait", n.Name, "--until", until, "--timeout", "0"))
+	}
+}
+
 func (w *world) restart() error {
 	n := pick(w, w.Nodes...)
-	wait := func(until string) func() error {
-		return func() error {
-			return w.await(time.Minute, commandWith(nil, "node", "wait", n.Name, "--until", until, "--timeout", "0"))
-		}
-	}
 	restart := func() error { return w.restartWith(n, n.Binary) }
-	return inOrder(w.healNodes, wait("safe-to-stop"), restart, wait("caught-up"))
+	return inOrder(w.healNodes, w.nodeWait(n, "safe-to-stop"), restart, w.nodeWait(n, "caught-up"))
 }
 
 // restartFaulty restarts a node during its fault, as an operator would. Only a bad disk may fail the shutdown.
@@ -145,7 +147,7 @@ func (w *world) restartFaulty() error {
 func (w *world) replaceNode() error {
 	n := pick(w, w.Nodes...)
 	w.notef("%s", n.Name)
-	if err := w.healNodes(); err != nil {
+	if err := inOrder(w.healNodes, w.nodeWait(n, "safe-to-empty")); err != nil {
 		return err
 	}
 	w.wipe(n)

@@ -121,6 +121,7 @@ var faults = []row{
 	{name: "disk-fails", weight: 0.3, do: onNode(failDisk)},
 	{name: "disk-full", weight: 0.6, needs: "volumes", do: onNode(fillDisk)},
 	{name: "disk-exhausted", weight: 0.4, needs: "volumes", do: onNode(exhaustDisk)},
+	{name: "disk-fails-flushes", weight: 0.4, needs: "cluster", do: (*world).failFlushes},
 	{name: "shard-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageShard)},
 	{name: "sealed-damaged", weight: 0.6, needs: "cluster seals", do: onFiles(damageSealed)},
 	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},

@@ -18,12 +18,16 @@ type Disk struct {
 	Hook func(Call) syscall.Errno
 	Dir  string // absolute, and without symbolic links
 
-	delay   atomic.Int64
-	failing atomic.Bool
+	delay         atomic.Int64
+	failing       atomic.Bool
+	failingShards atomic.Bool
 }
 
 // SetFailing sets whether calls fail with EIO. It is safe for concurrent use.
 func (d *Disk) SetFailing(failing bool) { d.failing.Store(failing) }
+
+// SetFailingShards is SetFailing for the files of shards alone, so that the Raft log works and flushes do not.
+func (d *Disk) SetFailingShards(failing bool) { d.failingShards.Store(failing) }
 
 // SetDelay sets how long each call waits, including those that are waiting now. It is safe for concurrent use.
 func (d *Disk) SetDelay(delay time.Duration) { d.delay.Store(int64(delay)) }

@@ -139,6 +139,12 @@ func (d *Disk) serve(listener int, exited <-chan struct{}) {
 
 // handle passes a call to the hook and responds, except to an fsync that the hook lets run.
 func (d *Disk) handle(listener int, request *callRequest) (responded bool) {
+	if d.failingShards.Load() {
+		if call := request.decode(); call.Op == OpSync && strings.Contains(call.Path, "/shards/") {
+			respond(listener, request.id, unix.EIO)
+			return true
+		}
+	}
 	if d.Hook == nil {
 		return false
 	}
