@@ -64,7 +64,7 @@ spec:
         - topologyKey: kubernetes.io/hostname
           labelSelector: {matchLabels: {app: raftmetrics}}
           maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
+          whenUnsatisfiable: DoNotSchedule # For a trial with fewer than three workers, set ScheduleAnyway.
           # minDomains: 3 # It also waits if that machine is deleted. Needs three machines, and Kubernetes 1.28.
       containers:
         - name: raftmetrics
@@ -88,4 +88,4 @@ spec:
       volumes: [{name: tmp, emptyDir: {}}, {name: config, configMap: {name: raftmetrics}}]
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}} # six days of 200,000 series

@@ -122,12 +122,21 @@ wait_on() {
 	fi
 }
 
+# node_id HOST prints the NODE_ID in a machine's raftmetrics.conf.
+node_id() {
+	local option
+	option=$(ssh "root@$1" 'sed -n /^NODE_ID=/p /etc/raftmetrics/raftmetrics.conf') || return
+	if ! [[ $option =~ ^NODE_ID=[\"\']?([A-Za-z0-9._-]+)[\"\']?$ ]]; then
+		echo "raftmetrics.conf on $1 needs exactly one line NODE_ID=name" >&2
+		return 1
+	fi
+	echo "${BASH_REMATCH[1]}"
+}
+
 # others_can_spare HOST asks the other machines of $hosts, once each, whether a node is safe to stop.
 others_can_spare() {
-	local option other
-	option=$(ssh "root@$1" 'grep ^NODE_ID= /etc/raftmetrics/raftmetrics.conf') || return
-	[[ $option =~ ^NODE_ID=[\"\']?([A-Za-z0-9._-]+)[\"\']?$ ]] || return
-	local id=${BASH_REMATCH[1]}
+	local id other
+	id=$(node_id "$1") || return
 	for other in ${hosts:-}; do
 		if [ "$other" != "$1" ] && wait_on "$other" '' "$id" --until safe-to-stop --timeout 0; then return 0; fi
 	done

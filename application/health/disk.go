@@ -68,7 +68,8 @@ func (d *Disk) AwaitSpace(
 			reporter.Waits(nil)
 			return nil
 		}
-		reason := fmt.Sprintf("waits for space on the disk of DATA_DIR: %s are free, %s are needed; free some space",
+		reason := fmt.Sprintf("waits for space on the disk of DATA_DIR: %s are free, %s are needed; free some space, "+
+			`or follow "Full disk" in the manual to refill this node from the others`,
 			wholeMiB(free), wholeMiB(OpenFreeBytesMin))
 		reporter.Waits(func() string { return reason })
 		if now := d.Clock.Monotonic(); logged < 0 || now-logged >= diskLogInterval {

@@ -19,7 +19,8 @@ func TestAwaitSpace(t *testing.T) {
 		ctrl := gomock.NewController(t)
 		gauge, observer := outboundmock.NewMockDiskGauge(ctrl), outboundmock.NewMockObserver(ctrl)
 		reporter := health.New(health.Node{ID: "a"}, states.Clock{})
-		const reason = "waits for space on the disk of DATA_DIR: 127MiB are free, 128MiB are needed; free some space"
+		const reason = "waits for space on the disk of DATA_DIR: 127MiB are free, 128MiB are needed; free some space" +
+			`, or follow "Full disk" in the manual to refill this node from the others`
 		gauge.EXPECT().FreeBytes().Return(health.OpenFreeBytesMin-1, nil).Times(90)
 		gauge.EXPECT().FreeBytes().DoAndReturn(func() (int64, error) {
 			if got := reporter.Health(t.Context()).Message; !strings.HasSuffix(got, reason) {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -30,6 +31,8 @@ func balancerBlocks(t *testing.T) (config, secure string) {
 type traffic struct {
 	*production
 	balancer     string
+	haproxy      *node.Process
+	token        string
 	inFlightMax  int          // without a bound, a busy machine would never catch up with the requests
 	values       atomic.Int64 // each write has its own
 	acknowledged sync.Map
@@ -43,7 +46,7 @@ func (c *traffic) request(ctx context.Context, isWrite bool) error {
 	if isWrite {
 		path, body = "/metrics", fmt.Sprintf(`{"metric_name":"load","value":%d,"tags":{"n":"%d"}}`, value, value%shops)
 	}
-	r, err := c.send(ctx, c.balancer+path, c.read("token"), body)
+	r, err := c.send(ctx, c.balancer+path, c.token, body)
 	if err == nil && r.Status >= http.StatusMultipleChoices {
 		err = &node.StatusError{Response: r, Request: path}
 	}
@@ -104,7 +107,6 @@ func (c *traffic) during(name string, grace time.Duration, event func()) {
 // balance puts the manual's HAProxy in front of the nodes. It also lists the machines that may be added later.
 func (p *production) balance(later ...int) *traffic {
 	t := p.t
-	haproxy := tool.Find(t, "/usr/sbin/haproxy", "haproxy")
 	p.client.Transport.(*http.Transport).DisableKeepAlives = false //nolint:errcheck // newProduction has set it
 	t.Cleanup(p.client.CloseIdleConnections)
 	config, secure := balancerBlocks(t)
@@ -113,21 +115,52 @@ func (p *production) balance(later ...int) *traffic {
 		fmt.Fprintf(&servers, "    server db-%d 10.0.0.%[1]d:8080\n", number)
 	}
 	config += servers.String() + "global\n    stats socket ipv4@10.0.0.10:8080 level admin\n"
-	secure = strings.NewReplacer(":443", "10.0.0.9:8080", "/etc/haproxy", p.folder).Replace(secure)
-	p.write(t, "haproxy.cfg", p.names.Replace(substitute(t, config, "    bind :80\n", secure)))
-	p.followText(substitute(t, section(t, "operations/deploy", "Load balancer with TLS"),
+	p.certifyBalancer()
+	c := &traffic{production: p, balancer: p.url(9), token: p.read("token"), inFlightMax: 2}
+	c.configureBalancer(substitute(t, config, "    bind :80\n", secure))
+	c.startBalancer()
+	return c
+}
+
+func (p *production) certifyBalancer() {
+	p.followText(substitute(p.t, section(p.t, "operations/deploy", "Load balancer with TLS"),
 		"DNS:metrics.example.org", "IP:10.0.0.9"))
-	balancer, err := node.Spawn(t.Context(), haproxy, nil, "-db", "-n", "400", "-f", p.folder+"/haproxy.cfg")
-	p.check(err)
-	t.Cleanup(func() {
-		balancer.Kill()
-		if t.Failed() {
-			t.Log(balancer.Log())
+}
+
+// configureBalancer writes HAProxy's file. It listens on the ninth address with TLS, and on the eleventh without.
+func (c *traffic) configureBalancer(config string) {
+	places := strings.NewReplacer("bind :443", "bind 10.0.0.9:8080", "bind :80", "bind 10.0.0.11:8080",
+		"/etc/haproxy", c.folder)
+	c.write(c.t, "haproxy.cfg", c.names.Replace(places.Replace(config)))
+}
+
+// startBalancer runs HAProxy as its service does, and waits until a write passes.
+func (c *traffic) startBalancer() {
+	program := tool.Find(c.t, "/usr/sbin/haproxy", "haproxy")
+	haproxy, err := node.Spawn(c.t.Context(), program, nil, "-W", "-db", "-n", "400", "-f", c.folder+"/haproxy.cfg")
+	c.check(err)
+	c.t.Cleanup(func() {
+		haproxy.Kill()
+		if c.t.Failed() {
+			c.t.Log(haproxy.Log())
 		}
 	})
-	c := &traffic{production: p, balancer: p.url(9), inFlightMax: 2}
-	p.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
-	return c
+	c.haproxy = haproxy
+	c.eventually(func(ctx context.Context) error { return c.request(ctx, true) })
+}
+
+// reloadBalancer returns once HAProxy uses another configuration.
+func (c *traffic) reloadBalancer(config string) {
+	loads := func() int { return strings.Count(c.haproxy.Log(), "Loading success") }
+	before := loads()
+	c.configureBalancer(config)
+	c.check(c.haproxy.Signal(syscall.SIGUSR2))
+	c.eventually(func(context.Context) error {
+		if loads() == before {
+			return errors.New("HAProxy has not reloaded")
+		}
+		return nil
+	})
 }
 
 // takeOut has the load balancer send nothing more to a machine.

@@ -40,6 +40,36 @@ func fillDisksUnderLoad(p *production) {
 	c.checkWrites()
 }
 
+// refillFullNode begins with a node that samples have left no space to start, so that a deletion does not reach it.
+func refillFullNode(p *production) {
+	p.mountDisks()
+	p.writeNoise(2)
+	p.run("raftmetrics flush; ssh root@10.0.0.3 systemctl stop raftmetrics")
+	// The blocks after the end of a sealed file stand in for months of samples.
+	p.run(`ssh root@10.0.0.3 'set -- /var/lib/raftmetrics/shards/*/*.sealed; fallocate -n -o 64M -l 1200M $1'`)
+	p.resizeDisks(p.t.Context(), 1<<20, 3)
+	p.run("start_nodes 10.0.0.3")
+	const waits = `curl -H "Authorization: Bearer $AUTH_TOKEN" https://10.0.0.3:8080/health | grep -q 'Full disk'`
+	p.await(waits, "")
+
+	emptying := stepsOf(section(p.t, "operations/node", "Empty a node"))[0].typed
+	mistaken := strings.NewReplacer("10.0.0.3", "10.0.0.2", "safe-to-empty", "safe-to-empty --timeout 0")
+	p.await("if { "+mistaken.Replace(emptying)+"} 2> errors; then false; fi; grep 'not safe to empty.*db-3' errors", "")
+	p.run("ssh root@10.0.0.2 'systemctl is-active --quiet raftmetrics && test -d /var/lib/raftmetrics/raftlog'")
+
+	c := p.balance()
+	freeing, checking, _ := strings.Cut(section(p.t, "operations/node", "Full disk"), "\n3. ")
+	p.followText(freeing)
+	p.samples -= oldDays * samplesPerDay
+	p.await(waits, "")
+	awaitText(p.t, "raftmetrics/db-3 is DOWN", c.haproxy.Log)
+	c.during("the node is refilled", 0, func() {
+		p.follow("operations/node", "Empty a node")
+		p.followText(checking)
+	})
+	c.checkWrites()
+}
+
 // awaitRejections waits until each node rejects writes and names the full machines, in its response and in its health.
 func (p *production) awaitRejections(full []int) {
 	var names []string

@@ -21,7 +21,8 @@ var (
 	inBackground = regexp.MustCompile(` 2> \S+ &\n$`)
 	setsVariable = regexp.MustCompile(`^export |^\w+=("[^"]*"|\$\(.*\))\n$`)
 	// observes matches the commands that a reader repeats until the cluster has reached the documented state.
-	observes = regexp.MustCompile(`raftmetrics (status|targets|alerts|verify|archive status)\n$|/(health|readyz)\n$`)
+	observes = regexp.MustCompile(
+		`raftmetrics (status|targets|alerts|verify|archive status|node ls)\n$|/(health|readyz|cluster/key)\n$`)
 )
 
 // reader follows tutorials and how-to guides, in which servers start and stop between the other commands.

@@ -97,6 +97,7 @@ func typeSingleNode(t *testing.T) {
 	recovery, running := cutSection(t, readOperation(t, "node"), "WAL corruption on a single node")
 	_, running = cutSection(t, running, "Too many series")
 	_, running = cutSection(t, running, "Full disk")
+	_, running = cutSection(t, running, "Empty a node")
 	r.follow(running)
 	r.killServers()
 	logs, err := filepath.Glob(filepath.Join(r.folder, "data", "raftlog", "*.log"))

@@ -64,6 +64,10 @@ var runbooks = map[string]runbook{
 	"Workers among controls":    {follow: replaceWorkers, fromRelease: true},
 	"Add a worker":              {follow: addWorker, isSingle: true},
 	"Full disks under load":     {follow: fillDisksUnderLoad},
+	"Too full to start":         {follow: refillFullNode},
+	"Enable TLS":                {follow: enableTLS},
+	"Compromised machine":       {follow: removeCompromised},
+	"Reshard":                   {follow: reshard},
 	"Report a bug":              {follow: reportBug},
 	"Upgrade":                   {follow: upgrade, fromRelease: true},
 }
@@ -210,6 +214,19 @@ func restoreCluster(p *production) {
 	p.follow(productionGuide, "4. Install and start the nodes")
 	p.follow(backupGuide, "Restore and resharding", intoService)
 	grow(p)
+}
+
+// reshard has clients write until the load balancer stops. Every acknowledged write must reach the new cluster.
+func reshard(p *production) {
+	c := p.balance()
+	c.during("before", 0, func() {})
+	_, err := c.haproxy.Stop()
+	p.check(err)
+	changing, cleaning, _ := strings.Cut(section(p.t, backupGuide, "Resharding"), "\n5. ")
+	p.followText(strings.ReplaceAll(changing, "16", "3"))
+	c.startBalancer()
+	c.during("afterwards", 0, func() { p.followText(cleaning) })
+	c.checkWrites()
 }
 
 func dropSeries(p *production) {

@@ -168,10 +168,17 @@ func (w *workstation) startService(host string) error {
 		return nil
 	}
 	environment := []string{
-		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1", "SHARDS=2",
+		"CONFIG_FILE=etc/raftmetrics/raftmetrics.conf", "PORT=" + w.port, "DUCKDB_THREADS=1",
 		"RAFTMETRICS_TEST_BACKUP_EVERY=10s", "RAFTMETRICS_TEST_SEAL_BYTES=262144",
 	}
 	root := filepath.Join(w.folder, "machines", host)
+	options, err := os.ReadFile(root + "/etc/raftmetrics/raftmetrics.conf")
+	if err != nil {
+		return err
+	}
+	if !strings.Contains(string(options), "\nSHARDS=") {
+		environment = append(environment, "SHARDS=2")
+	}
 	args := append([]string{"--chdir", root, root + "/usr/bin/raftmetrics"}, w.mu.flags...)
 	p, err := node.Spawn(w.t.Context(), "env", environment, args...)
 	if err != nil {
