@@ -51,8 +51,8 @@ func TestFailingFlushes(t *testing.T) {
 	must(t, expectReady(t.Context(), first, true))
 
 	second.Disk.SetFailingShards(true)
-	for w.write(sound).Status == http.StatusNoContent {
-		if w.batches > 300 {
+	for attempt := 0; !strings.Contains(w.write(sound).Body, "on w1, w2"); attempt++ {
+		if attempt > 100 {
 			t.Fatal("writes are accepted without a quorum that can flush")
 		}
 	}
@@ -106,11 +106,18 @@ func newNoiseWriter(t *testing.T) *noiseWriter {
 	return &noiseWriter{t: t, lines: lines.String()}
 }
 
-func (w *noiseWriter) write(n *fleet.Node) node.Response {
+// write repeats a batch that misses its deadline, as it may on a busy machine. Line protocol stores it once.
+func (w *noiseWriter) write(n *fleet.Node) (r node.Response) {
 	w.t.Helper()
 	body := strings.ReplaceAll(w.lines, "@", strconv.Itoa(1_600_000_000+w.batches))
-	r, err := n.Client.Do(w.t.Context(), http.MethodPost, "/write?precision=u", body)
-	must(w.t, err)
+	must(w.t, fleet.Await(w.t.Context(), healMax, func(ctx context.Context) (err error) {
+		r, err = n.Client.Do(ctx, http.MethodPost, "/write?precision=u", body)
+		if err == nil && strings.Contains(r.Body, "deadline passed") {
+			err = fmt.Errorf("batch %d has missed its deadline", w.batches)
+			w.t.Log(err)
+		}
+		return err
+	}))
 	if r.Status == http.StatusNoContent {
 		w.batches++
 	}
