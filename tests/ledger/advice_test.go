@@ -226,8 +226,15 @@ func TestUntidyTables(t *testing.T) {
 func TestLogWithoutHeader(t *testing.T) {
 	s := newShop(t)
 	const log = "2025-10-01 10:00,20.5\nsensor failed\n2025-10-01 10:05,21\n"
-	s.followAll(s.imports(log, cli.ExitUsage), 1, "table", [2]int{2, 4150})
-	s.followAll(s.imports(log+"2025-10-01 10:10,22\n", cli.ExitUsage), 1, "table", [2]int{3, 6350})
+	s.followAll(s.imports(log, cli.ExitUsage), 1, "table_value", [2]int{2, 4150})
+	s.followAll(s.imports(log+"2025-10-01 10:10,22\n", cli.ExitUsage), 1, "table_value", [2]int{3, 6350})
+
+	_, stderr := s.run("import", s.save("north.csv", "2025-10-01,1,7"), s.save("south.csv", "2025-10-01,2,8"))
+	commands := printed(stderr)
+	if len(commands) != 2 || !strings.Contains(commands[1].line, "file={file}") {
+		t.Fatalf("printed %q, want a command for one log, and one for two", commands)
+	}
+	s.followAll(commands[1:], 1, "north_2", [2]int{2, 300})
 }
 
 // TestForgottenZone imports a longer export without the zone with which the first one is stored.

@@ -1,8 +1,10 @@
 package samplefile
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,32 +75,23 @@ func noHeaderError(first row, separator byte) error {
 		first.line, quote(strings.Join(first.cells, string(separator))))
 }
 
-// offerHeader stops with the choice of a --header for some rows. The series get the file's name, since placeholders
-// alone would give all such files the same ones.
+// offerHeader stops with the choice of a --header for some rows.
 func offerHeader(problem error, rows [][]string, o Options) error {
-	prefix := "column"
-	var flags []guess.Flag
-	switch name := metricOfFile(o.Name); {
-	case o.Metric != "" || name == "":
-	case hasSeveralUnits(rows[0]): // which one metric cannot have
-		prefix = strings.NewReplacer(",", "_", `"`, "_").Replace(name) + "_"
-	default:
-		flags = append(flags, guess.Flag{Name: "metric", Values: []string{name}})
-	}
-	header := strings.Join(placeholderNames(rows, prefix), ",")
-	choice := guess.NewChoice("to name the columns (use your own names, if you like)", "header", header)
-	return stop(invalid("%v, or --header %s", problem, quote(header)), choice.With(flags...))
+	header := strings.Join(placeholderNames(rows, logName(o.Name)+"_"), ",")
+	return stop(invalid("%v, or --header", problem),
+		guess.NewChoice("to name the columns (use your own names, if you like)", "header", header))
 }
 
-func hasSeveralUnits(cells []string) bool {
-	found := map[string]bool{}
-	for _, cell := range cells {
-		cell = strings.TrimSpace(cell)
-		if _, unit := splitUnit(cell); isNumber(cell) && !isTime(cell) {
-			found[unit] = true
-		}
-	}
-	return len(found) > 1
+var (
+	// rotation matches what differs between the files of one log: a date, or an extension such as .log.1.
+	rotation = regexp.MustCompile(`\b(19|20)\d\d[- .]?[01]\d[\dT:. -]*\b|\.\pL+(\.\d+)?$`)
+	nameWord = regexp.MustCompile(`[\pL\pN]+`)
+)
+
+// logName names the log to which a file belongs. It begins the placeholders, so that two logs get different metrics.
+func logName(path string) string {
+	name := rotation.ReplaceAllString(strings.ReplaceAll(metricOfFile(path), "_", " "), " ")
+	return cmp.Or(strings.Join(nameWord.FindAllString(name, -1), "_"), "log")
 }
 
 // placeholderNames returns a name for each column of some rows: its role if that is clear, and otherwise its number.
@@ -116,7 +109,7 @@ func placeholderNames(rows [][]string, prefix string) []string {
 	c.names[c.times[0]] = "date"
 	c.names[c.times[len(c.times)-1]] = "time"
 	if last := len(c.names) - 1; last == len(c.times) && !slices.Contains(c.times, last) {
-		c.names[last] = "value"
+		c.names[last] = prefix + "value"
 	}
 	return c.names
 }

@@ -1,10 +1,12 @@
 package samplefile_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 func TestGivenHeader(t *testing.T) {
@@ -41,19 +43,28 @@ func TestGivenHeader(t *testing.T) {
 }
 
 func TestOfferedHeader(t *testing.T) {
-	for content, want := range map[string]string{
-		"2025-03-01T10:00:07,20.5":                   "time,value",
-		"1740787200.25;20,5;":                        "time,value",
-		"2025-03-01,10:30,20.5":                      "date,time,value",
-		"45000.5,3\n45001.5,4":                       "column1,column2",
-		"2025-03-01,20.5°C,50%":                      "time,attic_2,attic_3",
-		"attic,2025-03-01,20.5":                      "column1,time,column3",
-		"2025-03-01,1\n2025-03-02,1\n2025-03-03,1,2": "time,column2,column3",
-	} {
+	f := func(name, content, want string) {
+		t.Helper()
 		o := options(t)
-		o.Name, o.Metric = "attic.csv", ""
-		if got, _ := read(content, o); !strings.HasSuffix(got, `--header "`+want+`"`) {
-			t.Errorf("%q: %s; want --header %s", content, got, want)
+		o.Name = name
+		_, err := samplefile.Stream(strings.NewReader(content), o)
+		d, is := errors.AsType[*guess.DoubtError](err)
+		if !is || len(d.Choices) != 1 {
+			t.Fatalf("%q: %v, want one choice", content, err)
+		}
+		if got := d.Choices[0].Flags[0]; got.Name != "header" || got.Values[0] != want {
+			t.Errorf("%s with %q: %v, want --header %s", name, content, got, want)
 		}
 	}
+	const row = "2025-03-01T10:00:07,20.5"
+	for _, name := range []string{"logs/attic.csv", "attic_2025-03-01.csv.gz", "20250301-attic.log", "attic.log.1"} {
+		f(name, row, "time,attic_value")
+	}
+	f("room 1201, left.csv", row, "time,room_1201_left_value")
+	f("2025-03-01.csv", row, "time,log_value")
+	f("-", "1740787200.25;20,5;", "time,log_value")
+	f("a", "2025-03-01,10:30,20.5", "date,time,a_value")
+	f("a", "45000.5,3\n45001.5,4", "a_1,a_2")
+	f("a", "attic,2025-03-01,20.5", "a_1,time,a_3")
+	f("a", "2025-03-01,1\n2025-03-02,1\n2025-03-03,1,2", "time,a_2,a_3")
 }

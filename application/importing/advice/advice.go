@@ -5,6 +5,7 @@ package advice
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -35,7 +36,7 @@ func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop
 		return nil
 	}
 	if d, is := errors.AsType[*guess.DoubtError](stop); is {
-		return guess.Remedies(s.settle(ctx, d.Choices...)...)
+		return guess.Remedies(s.togetherOrApart(s.settle(ctx, d.Choices...))...)
 	}
 	d, is := errors.AsType[*inbound.DoublingError](stop)
 	switch {
@@ -47,6 +48,25 @@ func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop
 		return s.otherTags(ctx, d)
 	}
 	return s.knownIDs(d)
+}
+
+// togetherOrApart doubles each choice that gives several files one header, and with it the same series.
+func (s *situation) togetherOrApart(choices []guess.Choice) (all []guess.Choice) {
+	for _, c := range choices {
+		if !c.Sets("header") || len(s.Files) == 1 {
+			all = append(all, c)
+			continue
+		}
+		tags := []string{"file={file}"}
+		if at := slices.IndexFunc(c.Flags, func(f guess.Flag) bool { return f.Name == "tag" }); at >= 0 {
+			tags = append(tags, c.Flags[at].Values...)
+		}
+		apart := c.With(guess.Flag{Name: "tag", Values: tags})
+		c.Meaning += ", if the files are parts of one log"
+		apart.Meaning += ", and to keep the series of the files apart"
+		all = append(all, c, apart)
+	}
+	return all
 }
 
 // keepingRoles names the columns that a choice leaves open, since a deletion changes what is inferred. The tags of
