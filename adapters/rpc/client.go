@@ -33,6 +33,7 @@ type Client struct {
 	proposals *conn[*stream.Proposals]
 	rpc       workerpb.WorkerClient
 	dial      func(context.Context, link.Purpose) (net.Conn, error)
+	checkPath func(context.Context) // see stream.NewProposals; Peers sets it
 	features  outbound.Features
 	calls     chan struct{} // semaphore for calls in flight
 }
@@ -43,6 +44,7 @@ func NewClient(
 	node cluster.NodeID, dial func(context.Context, link.Purpose) (net.Conn, error), features outbound.Features,
 ) *Client {
 	c := &Client{node: node, dial: dial, features: features, calls: make(chan struct{}, CallsMax)}
+	c.checkPath = func(context.Context) {}
 	c.conn = newHTTPConn(func(ctx context.Context) (net.Conn, error) { return dial(ctx, link.RPC) })
 	c.proposals = newConn(func(ctx context.Context) (*stream.Proposals, error) {
 		conn, err := dial(ctx, link.Proposals)
@@ -55,13 +57,6 @@ func NewClient(
 		connect.WithReadMaxBytes(responseBytesMax), connect.WithSendMaxBytes(requestBytesMax),
 		connect.WithAcceptCompression("gzip", nil, nil))
 	return c
-}
-
-// checkPath opens a link only to see whether that works. The dialer acts on a failure, as it does for any link.
-func (c *Client) checkPath(ctx context.Context) {
-	if conn, err := c.dial(ctx, link.RPC); err == nil {
-		_ = conn.Close() // never used
-	}
 }
 
 // Close aborts the calls in flight.

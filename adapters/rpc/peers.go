@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"sync"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -18,26 +17,16 @@ var (
 	_ outbound.Recruiter    = (*Recruiter)(nil)
 )
 
-// DialObserver learns the result of each attempt to open a link. No method may block.
-type DialObserver interface {
-	// Linked is called after a success.
-	Linked(node cluster.NodeID)
-	// Blocked is called if there was no connection, or none that carries large packets.
-	Blocked(node cluster.NodeID, took time.Duration)
-	// Suspect is called after any other failure, for which the node may merely be too busy.
-	Suspect(node cluster.NodeID)
-}
-
 // Peers has a client for each other node of the cluster. It is safe for concurrent use.
 type Peers struct {
 	dialer   *link.Dialer
 	address  func(cluster.NodeID) (string, bool)
 	observer DialObserver
+	paths    *paths
 	features outbound.Features
 	mu       struct {
 		sync.Mutex
-		clients   map[cluster.NodeID]*Client
-		mtuErrors map[cluster.NodeID]error // of the nodes whose last link has lost its padding
+		clients map[cluster.NodeID]*Client
 	}
 }
 
@@ -47,60 +36,56 @@ func NewPeers(
 	dialer *link.Dialer, address func(cluster.NodeID) (string, bool), observer DialObserver, features outbound.Features,
 ) *Peers {
 	p := &Peers{dialer: dialer, address: address, observer: observer, features: features}
+	p.paths = newPaths(dialer, address, observer)
 	p.mu.clients = map[cluster.NodeID]*Client{}
-	p.mu.mtuErrors = map[cluster.NodeID]error{}
 	return p
 }
 
 var errUnknownNode = fault.New(fault.Unavailable, "node_unknown",
 	"this node does not know the other's address yet; try again")
 
-// Dial opens a link to a node at its current address.
+// Dial opens a link to a node at its current address, and has the path checked meanwhile.
 func (p *Peers) Dial(ctx context.Context, node cluster.NodeID, purpose link.Purpose) (net.Conn, error) {
 	address, known := p.address(node)
 	if !known {
 		return nil, errUnknownNode.WithDetail("node", node.String())
 	}
-	began := time.Now()
+	checked := p.paths.startCheck(node)
 	conn, err := p.dialer.Dial(ctx, address, node, purpose)
-	if ctx.Err() == nil {
-		p.record(node, time.Since(began), err)
+	// Calls must not wait for padding, or a slow link would count as cut. Raft waits, since each of its links over a
+	// broken path would deliver a few heartbeats, and make the node ready again.
+	if (purpose == link.Raft && err == nil) || p.paths.mtuError(node) != nil {
+		select {
+		case <-checked:
+		case <-ctx.Done():
+		}
+	}
+	if mtuErr := p.paths.mtuError(node); mtuErr != nil {
+		if err == nil {
+			_ = conn.Close() // never used
+		}
+		return nil, mtuErr
 	}
 	if err != nil {
+		if ctx.Err() == nil {
+			p.observer.Suspect(node)
+		}
 		return nil, err
 	}
 	return conn, nil
 }
 
-// record takes the result of an attempt to open a link.
-func (p *Peers) record(node cluster.NodeID, took time.Duration, err error) {
-	mtuErr, isMTU := errors.AsType[*link.MTUError](err)
-	netErr, isNet := errors.AsType[*net.OpError](err)
-	switch {
-	case err == nil:
-		p.observer.Linked(node)
-	case isMTU || (isNet && netErr.Op == "dial"):
-		p.observer.Blocked(node, took)
-	default:
-		p.observer.Suspect(node)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.mu.mtuErrors, node)
-	if isMTU {
-		p.mu.mtuErrors[node] = mtuErr
-	}
-}
-
-// Probe implements outbound.MemberProber. Probes are routine and have little time, so they send no padding. They go by
-// that of the last link instead, which its user keeps trying to open.
+// Probe implements outbound.MemberProber: it opens a link and closes it. Probes are routine and have little time, so
+// they go by the last check of the path.
 func (p *Peers) Probe(ctx context.Context, node cluster.NodeID, address string) error {
-	if err := p.dialer.Greet(ctx, address, node); err != nil {
+	if err := p.paths.mtuError(node); err != nil {
 		return err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.mtuErrors[node]
+	conn, err := p.dialer.Dial(ctx, address, node, link.RPC)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
 }
 
 // Client returns the client of a node, which Peers owns.
@@ -112,6 +97,7 @@ func (p *Peers) Client(node cluster.NodeID) *Client {
 		c = NewClient(node, func(ctx context.Context, purpose link.Purpose) (net.Conn, error) {
 			return p.Dial(ctx, node, purpose)
 		}, p.features)
+		c.checkPath = func(ctx context.Context) { p.paths.check(ctx, node) }
 		p.mu.clients[node] = c
 	}
 	return c
@@ -125,7 +111,6 @@ func (p *Peers) Retain(keep func(cluster.NodeID) bool) {
 		if !keep(id) {
 			gone = append(gone, c)
 			delete(p.mu.clients, id)
-			delete(p.mu.mtuErrors, id)
 		}
 	}
 	p.mu.Unlock()
@@ -135,7 +120,10 @@ func (p *Peers) Retain(keep func(cluster.NodeID) bool) {
 }
 
 // Close closes every client.
-func (p *Peers) Close() { p.Retain(func(cluster.NodeID) bool { return false }) }
+func (p *Peers) Close() {
+	p.Retain(func(cluster.NodeID) bool { return false })
+	p.paths.close()
+}
 
 // Recruiter calls nodes that are not members of the cluster yet.
 type Recruiter struct {

@@ -2,8 +2,10 @@ package rpc_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
@@ -27,35 +29,41 @@ func (c narrowConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func TestOnlyFailuresOfTheNetworkBlockANode(t *testing.T) {
+func TestLinksAreDownUntilThePathCarriesPadding(t *testing.T) {
 	r := newRemote(t)
-	var bytesMax int
+	var bytesMax atomic.Int64
 	dialer := &link.Dialer{
 		Keyring: r.caller,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
-			return narrowConn{Conn: conn, bytesMax: bytesMax}, err
+			return narrowConn{Conn: conn, bytesMax: int(bytesMax.Load())}, err
 		},
 	}
 	dials := make(states.Dials, 1)
 	p := rpc.NewPeers(dialer, func(cluster.NodeID) (string, bool) { return r.address, true }, dials,
 		cluster.Claims.Level())
-	f := func(name string, carries int, want string) {
+	defer p.Close()
+	bytesMax.Store(9000)
+	if first, err := p.Dial(t.Context(), r.id, link.RPC); err == nil { // It does not wait for the check.
+		_ = first.Close()
+	}
+	if got := <-dials; got != "Blocked" {
+		t.Fatalf("the observer got %s, want Blocked", got)
+	}
+	f := func(name string, carries int64, wantMTU, wantLink bool) {
 		t.Helper()
-		bytesMax = carries
-		if conn, err := p.Dial(t.Context(), r.id, link.RPC); err == nil {
+		bytesMax.Store(carries)
+		conn, err := p.Dial(t.Context(), r.id, link.RPC)
+		if err == nil {
 			_ = conn.Close()
 		}
-		if got := <-dials; got != want {
-			t.Errorf("%s: %s, want %s", name, got, want)
-		}
-		if err := p.Probe(t.Context(), r.id, r.address); (err == nil) != (want == "Linked") {
-			t.Errorf("%s: the probe returns %v", name, err)
+		for _, err := range []error{err, p.Probe(t.Context(), r.id, r.address)} {
+			if _, isMTU := errors.AsType[*link.MTUError](err); isMTU != wantMTU || (err == nil) != wantLink {
+				t.Errorf("%s: %v; want an MTUError %v, success %v", name, err, wantMTU, wantLink)
+			}
 		}
 	}
-	f("a late handshake", 0, "Suspect")
-	f("a wrong MTU", 9000, "Blocked")
-	f("a corrected MTU", 1<<20, "Linked")
-	r.stop()
-	f("no connection", 1<<20, "Blocked")
+	f("no jumbo frames", 9000, true, false)
+	f("no full Ethernet frames", 1200, true, false)
+	f("a corrected MTU", 1<<20, false, true)
 }

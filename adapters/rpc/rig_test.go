@@ -144,13 +144,16 @@ func (r *remote) start(tb testing.TB) {
 // inside the synctest bubble.
 func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 	t.Helper()
+	var far net.Conn
 	c = rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
-		near, far := net.Pipe()
+		var near net.Conn
+		near, far = net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, far) }()
 		return near, nil
 	}, cluster.Claims.Level())
 	return c, func() {
 		c.Close()
+		_ = far.Close()
 		synctest.Wait()
 	}
 }

@@ -129,7 +129,7 @@ func (d *Dialer) requestAdoption(
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var status Status
-	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
+	conn, err := d.run(ctx, address, d.Keyring.channelConfig(), func(x *exchange) (Peer, error) {
 		_, err := x.sendHello(hello{Purpose: adoption, identity: identityOf(d.Keyring.Self(), d.Keyring.ClusterID())},
 			key)
 		if err != nil {

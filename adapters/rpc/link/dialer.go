@@ -22,43 +22,14 @@ type Dialer struct {
 }
 
 // Dial opens a link to the node at address (host:port), which must authenticate as node; the zero NodeID accepts any
-// member of the cluster. The name is resolved on every call. Dial returns within the sum of DialMax, HandshakeMax and
-// PaddingMax, and the connection has no deadlines. The error is a *RejectionError if either end rejects the link, an
-// *MTUError if large packets are lost, and any other error if the node is unreachable.
+// member of the cluster. The name is resolved on every call. Dial returns within DialMax plus HandshakeMax, and the
+// connection has no deadlines. The error is a *RejectionError if either end rejects the link, and any other error if
+// the node is unreachable.
 func (d *Dialer) Dial(ctx context.Context, address string, node cluster.NodeID, purpose Purpose) (*Conn, error) {
-	conn, err := d.authenticate(ctx, address, func(x *exchange) (Peer, error) {
-		x.pads = true
-		return x.connect(d.Keyring, node, purpose)
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := conn.checkPath(ctx); err != nil {
-		_ = conn.Close() // never used
-		return nil, fmt.Errorf("link to %s: %w", address, err)
-	}
-	return conn, nil
-}
-
-// Greet returns nil if node responds at address. It is Dial without the padding, and closes the link.
-func (d *Dialer) Greet(ctx context.Context, address string, node cluster.NodeID) error {
-	conn, err := d.authenticate(ctx, address, func(x *exchange) (Peer, error) {
-		return x.connect(d.Keyring, node, RPC)
-	})
-	if err != nil {
-		return err
-	}
-	return conn.Close()
-}
-
-// authenticate is run for the handshake between two members.
-func (d *Dialer) authenticate(
-	ctx context.Context, address string, handshake func(*exchange) (Peer, error),
-) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
 	defer cancel()
-	conn, err := d.run(ctx, address, func(x *exchange) (Peer, error) {
-		peer, err := handshake(x)
+	conn, err := d.run(ctx, address, d.Keyring.channelConfig(), func(x *exchange) (Peer, error) {
+		peer, err := x.connect(d.Keyring, node, purpose)
 		if err != nil {
 			return peer, err
 		}
@@ -71,7 +42,9 @@ func (d *Dialer) authenticate(
 }
 
 // run connects, upgrades and encrypts the connection, and runs handshake on it. ctx must have a deadline.
-func (d *Dialer) run(ctx context.Context, address string, handshake func(*exchange) (Peer, error)) (*Conn, error) {
+func (d *Dialer) run(
+	ctx context.Context, address string, channel *tls.Config, handshake func(*exchange) (Peer, error),
+) (*Conn, error) {
 	raw, err := d.open(ctx, address)
 	if err != nil {
 		return nil, err
@@ -83,7 +56,7 @@ func (d *Dialer) run(ctx context.Context, address string, handshake func(*exchan
 	var x *exchange
 	var peer Peer
 	if err = upgrade(raw, address); err == nil {
-		x, err = secure(ctx, tls.Client(raw, d.Keyring.channelConfig()))
+		x, err = secure(ctx, tls.Client(raw, channel))
 	}
 	if err == nil {
 		peer, err = handshake(x)

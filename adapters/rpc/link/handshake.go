@@ -17,7 +17,7 @@ import (
 //
 // A proof is valid only on its own channel (see exchange.proof), so it cannot be relayed. The client proves first, so a
 // client without the key learns nothing about the node and gets no proof against which to test guesses of the secret.
-// In an adoption, a request and a second verdict follow. On other links, padding does (padding.go).
+// In an adoption, a request and a second verdict follow. In a check of the path, padding does (padding.go).
 
 // sendHello authenticates the client. It returns the server's identity once the server has proved that it holds one of
 // keys.

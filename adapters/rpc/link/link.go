@@ -74,7 +74,7 @@ type Peer struct {
 	Purpose   Purpose
 
 	process string // see Keyring; "" for earlier releases
-	pads    bool   // both ends exchange padding after the handshake
+	pads    bool   // the link only checks the path
 }
 
 // Conn is an authenticated and encrypted connection without deadlines. Close may be called more than once. After a
@@ -88,7 +88,6 @@ type Conn struct {
 	once   sync.Once
 	opened time.Time
 	heard  atomic.Int64 // the time from opened to the last read
-	padded atomic.Bool  // the exchange of padding has succeeded
 }
 
 func newConn(secured, raw net.Conn, ring *Keyring, peer Peer) *Conn {

@@ -2,8 +2,10 @@ package link
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"time"
 
@@ -11,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// A path with a wrong MTU may carry handshakes and pings, and drop every batch. So after the handshake, if both ends
-// have announced it there, each sends a frame of padding, and confirms the other's with an empty one.
+// A path with a wrong MTU may carry handshakes and pings, and drop every batch. A link checks for that if both ends
+// announce it in the handshake. Each then sends a frame of padding, confirms the other's with an empty one, and closes.
 const (
 	// paddingBytes exceeds a jumbo frame, and fits into TCP's initial window, so that it costs one round trip.
 	paddingBytes = 12 << 10
@@ -28,47 +30,62 @@ type MTUError struct {
 // Error implements error.
 func (e *MTUError) Error() string {
 	return fmt.Sprintf("the link between %s and %s carries small packets, but not %d KiB within %v; "+
-		"check the MTU of both machines and of the network between them", e.From, e.To, paddingBytes>>10, PaddingMax)
+		"check the MTU of both machines and of the network between them, and whether it is overloaded",
+		e.From, e.To, paddingBytes>>10, PaddingMax)
 }
 
 // Advice implements outbound.AdviceError.
 func (e *MTUError) Advice() string { return e.Error() }
 
-// checkPath is the client's side of the exchange. If the padding is lost, it also closes the older links with that
-// node. Their pings would keep them open, and the node would seem reachable.
-func (c *Conn) checkPath(ctx context.Context) error {
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	err := c.exchangePadding(PaddingMax)
-	if !stop() {
-		return context.Cause(ctx)
+// CheckPath tests the network between this node and another, on a link of its own. It returns an *MTUError if large
+// packets are lost, and otherwise what Dial would. A node of an earlier release passes with its handshake.
+func (d *Dialer) CheckPath(ctx context.Context, address string, node cluster.NodeID) error {
+	// The default, post-quantum key exchange needs more than an Ethernet frame, so it would be lost before the node has
+	// proved that it runs. This link carries no data.
+	channel := d.Keyring.channelConfig().Clone()
+	channel.CurvePreferences = []tls.CurveID{tls.CurveP256}
+	opening, cancel := context.WithTimeout(ctx, DialMax+HandshakeMax)
+	defer cancel()
+	conn, err := d.run(opening, address, channel, func(x *exchange) (Peer, error) {
+		x.pads = true
+		peer, err := x.connect(d.Keyring, node, RPC)
+		if err != nil {
+			return peer, err
+		}
+		return peer, d.Keyring.admitCallee(peer, address)
+	})
+	if err != nil {
+		return fmt.Errorf("link to %s: %w", address, err)
 	}
+	defer func() { _ = conn.Close() }() // nothing more is sent
+	if !conn.peer.pads {
+		return nil
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stop()
+	err = exchangePadding(conn, PaddingMax)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		c.ring.disconnect(c.peer.Node.ID())
-		return &MTUError{From: c.ring.Self().ID(), To: c.peer.Node.ID()}
+		return &MTUError{From: d.Keyring.Self().ID(), To: conn.peer.Node.ID()}
 	}
 	return err
 }
 
-// exchangePadding returns nil once padding has arrived at both ends, or if the peer exchanges none.
-func (c *Conn) exchangePadding(timeout time.Duration) error {
-	if !c.peer.pads {
-		return nil
-	}
+// exchangePadding returns nil once padding has arrived at both ends.
+func exchangePadding(c net.Conn, timeout time.Duration) error {
 	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	if err := c.swapFrames(paddingBytes); err != nil {
+	if err := swapFrames(c, paddingBytes); err != nil {
 		return fmt.Errorf("exchange padding: %w", err)
 	}
-	if err := c.swapFrames(0); err != nil {
+	if err := swapFrames(c, 0); err != nil {
 		return fmt.Errorf("confirm padding: %w", err)
 	}
-	c.padded.Store(true)
-	return c.SetDeadline(time.Time{})
+	return nil
 }
 
 // swapFrames sends a frame of padding while it receives one, so that it depends on no buffer between the ends.
-func (c *Conn) swapFrames(bytes uint32) error {
+func swapFrames(c net.Conn, bytes uint32) error {
 	padding := append(frame.Begin(nil, frame.Padding), make([]byte, bytes)...)
 	frame.Seal(padding)
 	written := make(chan error, 1)
@@ -80,13 +97,13 @@ func (c *Conn) swapFrames(bytes uint32) error {
 	return errors.Join(err, <-written)
 }
 
-// disconnect closes the links with a node, whichever end has opened them. It spares snapshots, which are costly to
-// repeat, and end by themselves without progress. Links that still await their padding get their own verdicts.
-func (k *Keyring) disconnect(node cluster.NodeID) {
+// Disconnect closes the links with a node, whichever end has opened them. It spares snapshots, which are costly to
+// repeat, and end by themselves without progress. Checks of the path also continue.
+func (k *Keyring) Disconnect(node cluster.NodeID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for c := range k.mu.links {
-		if c.peer.Node.ID() == node && c.peer.Purpose != Snapshot && c.padded.Load() {
+		if c.peer.Node.ID() == node && c.peer.Purpose != Snapshot && !c.peer.pads {
 			_ = c.raw.Close() // Its user sees that, and closes the link.
 		}
 	}

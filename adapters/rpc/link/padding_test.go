@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,7 +29,7 @@ func (p path) to(t *testing.T, l *pipeListener) dialFunc {
 			if err != nil {
 				return
 			}
-			if n > 9000 {
+			if n > 1200 {
 				select {
 				case <-time.After(delay):
 				case <-t.Context().Done():
@@ -55,77 +54,64 @@ func isOpen(c *link.Conn) bool {
 	return errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-func TestOnlyLostPaddingCutsLinks(t *testing.T) {
+func TestCheckPath(t *testing.T) {
 	const slow = 3500 * time.Millisecond
 	for name, c := range map[string]struct {
-		path     path
-		patience time.Duration // of the caller
-		opens    bool
-		cuts     bool
+		path      path
+		patience  time.Duration // of the caller
+		passes    bool
+		blamesMTU bool
 	}{
-		"fast":                {patience: time.Minute, opens: true},
-		"slow":                {path: path{slow, slow}, patience: time.Minute, opens: true},
+		"fast":                {patience: time.Minute, passes: true},
+		"slow":                {path: path{slow, slow}, patience: time.Minute, passes: true},
 		"the caller gives up": {path: path{slow, slow}, patience: time.Second},
-		"lost on the way out": {path: path{sent: lost}, patience: time.Minute, cuts: true},
-		"lost on the way in":  {path: path{received: lost}, patience: time.Minute, cuts: true},
-		"lost both ways":      {path: path{lost, lost}, patience: time.Minute, cuts: true},
+		"lost on the way out": {path: path{sent: lost}, patience: time.Minute, blamesMTU: true},
+		"lost on the way in":  {path: path{received: lost}, patience: time.Minute, blamesMTU: true},
+		"lost both ways":      {path: path{lost, lost}, patience: time.Minute, blamesMTU: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				client := ring(t, "client", 1, key(1))
-				server, toServer := serveSink(t, "server")
-				third, toThird := serveSink(t, "third")
-				formCluster(t, client, server.ring, third.ring)
-				open := func(s *testServer, l *pipeListener, purpose link.Purpose) *link.Conn {
-					d := &link.Dialer{Keyring: client, DialContext: l.dial}
-					conn, err := d.Dial(t.Context(), s.address, s.ring.Self().ID(), purpose)
-					if err != nil {
-						t.Fatal(err)
-					}
-					return conn
-				}
-				older := open(server, toServer, link.RPC)
-				snapshot := open(server, toServer, link.Snapshot)
-				unrelated := open(third, toThird, link.RPC)
-
+				server, l := serveSink(t, "server")
+				d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: c.path.to(t, l)}
+				formCluster(t, d.Keyring, server.ring)
+				id := server.ring.Self().ID()
+				// An earlier check fails meanwhile, which must not change the result of this one.
+				defer time.AfterFunc(time.Second/2, func() { d.Keyring.Disconnect(id) }).Stop()
 				ctx, cancel := context.WithTimeout(t.Context(), c.patience)
 				defer cancel()
-				d := &link.Dialer{Keyring: client, DialContext: c.path.to(t, toServer)}
-				if err := d.Greet(ctx, server.address, server.ring.Self().ID()); err != nil {
-					t.Errorf("a client without padding: %v", err)
-				}
-				_, err := d.Dial(ctx, server.address, server.ring.Self().ID(), link.RPC)
-				if _, blamesMTU := errors.AsType[*link.MTUError](err); (err == nil) != c.opens || blamesMTU != c.cuts {
-					t.Errorf("Dial: %v; want success %v, an MTUError %v", err, c.opens, c.cuts)
-				}
-				if got := isOpen(older); got == c.cuts {
-					t.Errorf("the older link: open=%v, want %v", got, !c.cuts)
-				}
-				if !isOpen(snapshot) || !isOpen(unrelated) {
-					t.Error("the snapshot, or the link to another node, was closed")
+				err := d.CheckPath(ctx, server.address, id)
+				if _, isMTU := errors.AsType[*link.MTUError](err); (err == nil) != c.passes || isMTU != c.blamesMTU {
+					t.Errorf("CheckPath: %v; want success %v, an MTUError %v", err, c.passes, c.blamesMTU)
 				}
 			})
 		})
 	}
 }
 
-// TestEachAttemptNamesTheMTU has the first of two attempts fail while the second waits.
-func TestEachAttemptNamesTheMTU(t *testing.T) {
+func TestDisconnectSparesSnapshotsAndOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, l := serveSink(t, "server")
-		d := &link.Dialer{Keyring: ring(t, "client", 1, key(1)), DialContext: path{sent: lost}.to(t, l)}
-		formCluster(t, d.Keyring, server.ring)
-		var attempts sync.WaitGroup
-		for range 2 {
-			attempts.Go(func() {
-				_, err := d.Dial(t.Context(), server.address, server.ring.Self().ID(), link.RPC)
-				if _, ok := errors.AsType[*link.MTUError](err); !ok {
-					t.Errorf("Dial: %v, want an MTUError", err)
-				}
-			})
-			time.Sleep(time.Second) // virtual
+		client := ring(t, "client", 1, key(1))
+		server, toServer := serveSink(t, "server")
+		third, toThird := serveSink(t, "third")
+		formCluster(t, client, server.ring, third.ring)
+		open := func(s *testServer, l *pipeListener, purpose link.Purpose) *link.Conn {
+			d := &link.Dialer{Keyring: client, DialContext: l.dial}
+			conn, err := d.Dial(t.Context(), s.address, s.ring.Self().ID(), purpose)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return conn
 		}
-		attempts.Wait()
+		calls := open(server, toServer, link.RPC)
+		snapshot := open(server, toServer, link.Snapshot)
+		unrelated := open(third, toThird, link.RPC)
+		client.Disconnect(server.ring.Self().ID())
+		if isOpen(calls) {
+			t.Error("the link for calls is open")
+		}
+		if !isOpen(snapshot) || !isOpen(unrelated) {
+			t.Error("the snapshot, or the link to another node, was closed")
+		}
 	})
 }
 

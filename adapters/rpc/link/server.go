@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -123,7 +124,7 @@ func (s *Server) serve(raw net.Conn) {
 	own := s.options.Keyring.Self().Key()
 	x, err := secure(s.ctx, tls.Server(raw, s.options.Keyring.channelConfig()))
 	if err != nil {
-		s.log.Warn().Err(err).Stringer("remote", raw.RemoteAddr()).Msg("rejected a node's connection")
+		s.log.WithLevel(levelOf(err)).Err(err).Stringer("remote", raw.RemoteAddr()).Msg("rejected a node's connection")
 		return
 	}
 	x.own = own
@@ -131,11 +132,7 @@ func (s *Server) serve(raw net.Conn) {
 	peer, err := s.handshake(x)
 	if err != nil {
 		x.reject(err)
-		level := zerolog.WarnLevel
-		if ReasonOf(err) == NotAdopted { // expected while a cluster is being founded
-			level = zerolog.InfoLevel
-		}
-		s.log.WithLevel(level).Err(err).Stringer("remote", raw.RemoteAddr()).Stringer("peer", peer.Node.ID()).
+		s.log.WithLevel(levelOf(err)).Err(err).Stringer("remote", raw.RemoteAddr()).Stringer("peer", peer.Node.ID()).
 			Str("reason", string(ReasonOf(err))).Msg("rejected a node's connection")
 		return
 	}
@@ -147,13 +144,23 @@ func (s *Server) serve(raw net.Conn) {
 		return
 	}
 	s.handshakes.end(raw)
-	conn := newConn(x.Conn, raw, s.options.Keyring, peer)
-	// The client must time out first: to it, a closed connection says nothing about the path.
-	if err := conn.exchangePadding(PaddingMax + HandshakeMax); err != nil {
-		_ = conn.Close() // The client reports the failure.
+	if peer.pads {
+		// The client must time out first, and reports it: to it, a closed connection says nothing about the path.
+		_ = exchangePadding(x.Conn, PaddingMax+HandshakeMax)
 		return
 	}
-	s.options.Acceptors[peer.Purpose](s.ctx, conn)
+	s.options.Acceptors[peer.Purpose](s.ctx, newConn(x.Conn, raw, s.options.Keyring, peer))
+}
+
+// levelOf returns the level at which a failed handshake is logged.
+func levelOf(err error) zerolog.Level {
+	switch {
+	case errors.Is(err, io.EOF): // The client has hung up, as it does when it no longer needs a check of the path.
+		return zerolog.DebugLevel
+	case ReasonOf(err) == NotAdopted: // expected while a cluster is being founded
+		return zerolog.InfoLevel
+	}
+	return zerolog.WarnLevel
 }
 
 func (s *Server) handshake(x *exchange) (Peer, error) {

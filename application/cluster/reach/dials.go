@@ -37,7 +37,7 @@ func (d *dials) addFailure(began, ended time.Duration) {
 	d.failedUntil = ended
 }
 
-// Linked records that this node has opened a link to another.
+// Linked records that this node can open links to another.
 func (l *Locator) Linked(id cluster.NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
