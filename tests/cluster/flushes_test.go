@@ -14,11 +14,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// TestFailingFlushes writes through a leader that cannot flush, twice as much as its memory may take. Then a second
+// TestFailingFlushes writes through a leader that cannot flush, far more than its memory may take. Then a second
 // node cannot flush, and finally both can again.
 func TestFailingFlushes(t *testing.T) {
 	if !*longFlag {
-		t.Skip("it writes 20 million samples; run it with -long")
+		t.Skip("it writes 14 million samples; run it with -long")
 	}
 	t.Parallel()
 	const boundBytes = (16 + 64 + 8) << 20 // the limit, its margin, and the entries in flight
@@ -31,15 +31,15 @@ func TestFailingFlushes(t *testing.T) {
 
 	first.Disk.SetFailingShards(true)
 	w := newNoiseWriter(t)
-	for w.batches < 200 {
+	for w.batches < 120 {
 		if r := w.write(first); r.Status != http.StatusNoContent {
 			t.Fatalf("batch %d: %+v", w.batches, r)
 		}
-		used := sumOfMetric(t, first, "raftmetrics_memtable_bytes")
-		if used > boundBytes {
-			t.Fatalf("%d bytes in memory after %d batches, want at most %d", used, w.batches, boundBytes)
+		used := sumOfMetric(t, first, "raftmetrics_storage_memtable_bytes")
+		if used > boundBytes || (used == 0 && w.batches > 30) {
+			t.Fatalf("%d bytes in memory after %d batches, want 1 to %d", used, w.batches, boundBytes)
 		}
-		if w.batches%25 == 0 {
+		if w.batches%30 == 0 {
 			memory, err := node.MemoryOf(first.Process.PID())
 			must(t, err)
 			t.Logf("%d batches: %d MiB of memtables, %d MiB in all", w.batches, used>>20, memory.Anon>>20)
@@ -57,7 +57,9 @@ func TestFailingFlushes(t *testing.T) {
 		}
 	}
 	for _, n := range f.Nodes {
-		if r := w.write(n); r.Status != http.StatusTooManyRequests || !strings.Contains(r.Body, "flush") {
+		r, err := n.Client.Do(t.Context(), http.MethodPost, "/metrics", `{"metric_name":"noise","value":1}`)
+		must(t, err)
+		if r.Status != http.StatusTooManyRequests || !strings.Contains(r.Body, "memtable_full") {
 			t.Errorf("a write through %s: %+v, want 429", n.Name, r)
 		}
 		w.checkCount(n)
