@@ -19,7 +19,8 @@ func TestUnixTimesAreExact(t *testing.T) {
 		digits := strconv.FormatInt(want, 10)
 		for _, number := range []string{
 			fmt.Sprintf("%d.%06d", want/1e6, want%1e6), fmt.Sprintf("%d.%03d", want/1e3, want%1e3), digits,
-			digits + "999", digits + "e-6", digits + "E+3", fmt.Sprintf("%s.%sE%d", digits[:1], digits[1:], len(digits)-7),
+			digits + "999", digits + "e-6", digits + "E+3",
+			fmt.Sprintf("%s.%sE%d", digits[:1], digits[1:], len(digits)-7),
 		} {
 			d.Reset()
 			got, _, err := d.Decode([]byte(`{"metric_name":"a","value":1,"timestamp":` + number + `}`))
