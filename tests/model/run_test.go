@@ -84,7 +84,13 @@ func (w *world) execute(st *step, number int) error {
 	st.note = time.Now().UTC().Format("15:04:05.0")
 	stop := w.progress.watch(os.Stdout, fmt.Sprintf("%s: step %d, %s,", w.t.Name(), number, st.name))
 	defer stop()
+	if w.panels == nil {
+		w.panels = drawPanels(stream(st.seed, "panels"))
+	}
 	err := r.do(w)
+	if err == nil && !slices.ContainsFunc(readers, func(reader row) bool { return reader.name == r.name }) {
+		err = w.glance()
+	}
 	if w.ctx.Err() != nil {
 		return fmt.Errorf("%w; the step has ended with: %s", context.Cause(w.ctx), fmt.Sprint(err))
 	}

@@ -157,6 +157,7 @@ var readers = []row{
 	{name: "read-aggregate", weight: 8, do: aggregating(oracle.Aggregate)},
 	{name: "read-over-time", weight: 3, do: (*world).readOverTime},
 	{name: "read-promql", weight: 8, do: aggregating(oracle.PromQL)},
+	{name: "read-panels", weight: 2, do: (*world).readPanels},
 	{name: "read-sql-url", weight: 0.5, do: aggregating(oracle.SQLByURL)},
 	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},
 	{name: "read-sql-scan", weight: 1, do: aggregating(oracle.SQLScan)},
@@ -174,6 +175,7 @@ var checks = []row{
 	{name: "monitoring", weight: 3, do: (*world).checkMonitoring, essential: true},
 	{name: "heal", weight: 3, do: (*world).healAndAudit, essential: true},
 	{name: "space", weight: 1, needs: "seals", do: (*world).checkSpace},
+	{name: "reuse", weight: 1, do: (*world).checkReuse, essential: true},
 	{name: "settle", weight: 0.3, do: (*world).settle, essential: true},
 }
 

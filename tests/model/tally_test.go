@@ -21,6 +21,7 @@ type tally struct {
 		runs    int
 		elapsed time.Duration
 		steps   map[string]int
+		panels  struct{ requested, compared, reused int }
 	}
 }
 
@@ -45,6 +46,19 @@ func (t *tally) addRun(elapsed time.Duration) {
 	t.mu.elapsed += elapsed
 }
 
+func (t *tally) addPanels(requested, compared int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.panels.requested += requested
+	t.mu.panels.compared += compared
+}
+
+func (t *tally) addReused() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.panels.reused++
+}
+
 func (t *tally) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,7 +72,9 @@ func (t *tally) String() string {
 		return fmt.Sprintf("\n%d %s: %s", sum, title, strings.Join(counts, ", "))
 	}
 	return fmt.Sprintf("%d runs of together %.1f minutes", t.mu.runs, t.mu.elapsed.Minutes()) +
-		line("operations", operations) + line("faults", faults) + line("reads", readers) + line("checks", checks)
+		line("operations", operations) + line("faults", faults) + line("reads", readers) + line("checks", checks) +
+		fmt.Sprintf("\n%d of %d panels between steps came in time; the step reuse saw %d panels reused",
+			t.mu.panels.compared, t.mu.panels.requested, t.mu.panels.reused)
 }
 
 const usageInterval = 15 * time.Second

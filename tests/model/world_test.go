@@ -57,6 +57,7 @@ type world struct {
 	backup    backup
 	rules     [3]ruleFile
 	alerts    []*alert
+	panels    []panel
 	notified  int // notifications that were checked
 	config    int // the version of prometheus.yml
 	level     int // of the formats
@@ -73,6 +74,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 	}
 	w.options = []string{"DUCKDB_THREADS=1", "QUERY_TIMEOUT=50s", "CLOCK_OFFSET_FILE=" + w.writeFile("clock", "0s")}
 	w.options = append(w.options, "POSTGRES_PORT=0", fmt.Sprint("SERIES_PER_METRIC_MAX=", seriesPerMetricMax))
+	w.options = append(w.options, "TOKENS_FILE="+w.writeTokens())
 	for name, value := range w.store.Env() {
 		w.options = append(w.options, name+"="+value)
 	}
