@@ -299,13 +299,17 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-basic bench-peers bench-shapes bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
+bench: bench-basic bench-peers bench-shapes bench-refresh bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
 .PHONY: bench-basic
 bench-basic: build $(PEER) # measure single requests beside etcd (apt install etcd-server), heavy panels and flushes
 	$(GO) run ./tests/bench -shapes basic -etcd etcd -peer $(PEER) $(BENCH)
+
+.PHONY: bench-refresh
+bench-refresh: build $(PEER) # measure new and refreshed dashboards and an SLO rule (the node in 512 MiB needs Docker)
+	$(GO) run ./tests/bench -shapes refresh -peer $(PEER) $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes

@@ -105,19 +105,3 @@ func (n archivedNode) writeSeries(ctx context.Context, series int, at time.Time,
 	}
 	return nil
 }
-
-// anonymous returns the anonymous memory of the node and its SQL processes.
-func (n archivedNode) anonymous() (bytes int64) {
-	commandOf := func(pid int) string {
-		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		return string(command)
-	}
-	for i, pid := range node.WithChildren(n.pids) {
-		if i > 0 && commandOf(pid) == commandOf(n.pids[0]) {
-			continue // Until its exec, a child reports the memory of its parent.
-		}
-		memory, _ := node.MemoryOf(pid) // A child may have ended.
-		bytes += memory.Anon
-	}
-	return bytes
-}

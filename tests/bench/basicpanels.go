@@ -23,7 +23,8 @@ import (
 
 // A heavy panel sums the rates of counters that each rise by one a second: 6.9 million samples.
 const (
-	panelQuery    = "sum(rate(cpu_seconds[5m]))"
+	panelQuery    = "sum(rate(cpu_seconds[%dms]))"
+	panelWindow   = 5 * time.Minute
 	panelSeries   = 600
 	panelRange    = 2 * oneDay
 	panelStep     = 3 * time.Minute
@@ -66,7 +67,7 @@ func measurePanels(ctx context.Context, o options, folder string, out io.Writer)
 	clusters := slices.DeleteFunc(o.threeNodes(), func(s starter) bool { return s.name == "peer" })
 	for _, one := range append(o.singleNodes(), clusters...) {
 		if err := o.withSystems(ctx, folder, []starter{one}, func(t *trial) error {
-			return t.writeBesidePanels(ctx, out)
+			return t.systems[0].withoutReuse(ctx, func() error { return t.writeBesidePanels(ctx, out) })
 		}); err != nil {
 			return fmt.Errorf("%s: %w", one.name, err)
 		}
@@ -110,6 +111,7 @@ func (t *trial) writeBesidePanels(ctx context.Context, out io.Writer) error {
 type panel struct {
 	system *system
 	end    time.Time
+	loads  atomic.Int64
 }
 
 // requests returns a function that yields the samples, an hour at a time, and then a request without any.
@@ -143,10 +145,11 @@ func (p *panel) requests(seed uint64) func() scrape.Request {
 	}
 }
 
-// load runs the panel's query, and checks its middle step.
+// load runs the panel's query, and checks its middle step. Each load has a window that is a millisecond longer, so that
+// it cannot reuse an earlier result.
 func (p *panel) load(ctx context.Context, client *node.Client) error {
 	parameters := []string{
-		"query", panelQuery, "step", panelStep.String(),
+		"query", fmt.Sprintf(panelQuery, panelWindow.Milliseconds()+p.loads.Add(1)), "step", panelStep.String(),
 		"start", strconv.FormatInt(p.end.Add(-panelRange).Unix(), 10), "end", strconv.FormatInt(p.end.Unix(), 10),
 	}
 	if p.system.peer {

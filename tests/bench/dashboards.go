@@ -143,7 +143,8 @@ func (t *trial) runAll(ctx context.Context, state string, now func() time.Time) 
 	t.queryCosts = append(t.queryCosts, dashboards)
 	says, paths := t.shape.Everything(now())
 	for i, path := range paths {
-		if err := t.runEach(ctx, "`"+says[i]+"`, "+state, slices.Repeat([]string{path}, repeatsMax)); err != nil {
+		repeats := slices.Repeat([]string{path}, repeatsMax)
+		if err := t.runEach(ctx, "`"+says[i]+"`, "+state, repeats, repeatRequests); err != nil {
 			return err
 		}
 	}
@@ -154,8 +155,8 @@ func (t *trial) runAll(ctx context.Context, state string, now func() time.Time) 
 func (t *trial) queryByDay(ctx context.Context, state string, now time.Time) error {
 	says, paths := t.shape.Days(now)
 	for i := range paths {
-		for _, again := range []string{"", "the same again, "} {
-			if err := t.runEach(ctx, says[i]+", "+again+state, paths[i]); err != nil {
+		for _, again := range []string{"", "computed again, "} {
+			if err := t.runEach(ctx, says[i]+", "+again+state, paths[i], computeRequests); err != nil {
 				return err
 			}
 		}
@@ -164,10 +165,12 @@ func (t *trial) queryByDay(ctx context.Context, state string, now time.Time) err
 }
 
 // runEach sends requests to one system after the other.
-func (t *trial) runEach(ctx context.Context, says string, paths []string) error {
+func (t *trial) runEach(
+	ctx context.Context, says string, paths []string, send func(context.Context, *system, []string) (timing, error),
+) error {
 	q := query{title: says}
 	for _, s := range t.systems {
-		taken, err := repeatRequests(ctx, s, paths)
+		taken, err := send(ctx, s, paths)
 		if err != nil {
 			return err
 		}
@@ -225,6 +228,21 @@ func repeatRequests(ctx context.Context, s *system, paths []string) (t timing, e
 	}
 	t.cpu = s.cpu() - cpu
 	return t, nil
+}
+
+// computeRequests is repeatRequests for ranges that are long enough for a node to reuse results.
+func computeRequests(ctx context.Context, s *system, paths []string) (t timing, err error) {
+	varied := make([]string, len(paths))
+	for i, path := range paths {
+		if varied[i], err = s.asNew(path); err != nil {
+			return t, err
+		}
+	}
+	err = s.withoutReuse(ctx, func() (err error) {
+		t, err = repeatRequests(ctx, s, varied)
+		return err
+	})
+	return t, err
 }
 
 // printQueries prints the cost of the queries in Markdown, if there were any.

@@ -3,9 +3,9 @@
 //
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
-// month of that (package month, month.go), a year with an archive (package aged, aged.go), many series
-// (cardinality.go), a few scraped hosts (everyday.go), single requests of the basic API (basic.go), or how costs grow
-// with the days in a shard (history.go). docs/performance.md has the results.
+// month of that (package month, month.go), their refreshes (refresh.go), a year with an archive (package aged,
+// aged.go), many series (cardinality.go), a few scraped hosts (everyday.go), single requests of the basic API
+// (basic.go), or how costs grow with the days in a shard (history.go). docs/performance.md has the results.
 package main
 
 import (
@@ -91,7 +91,8 @@ func main() {
 	flag.StringVar(&o.chosen, "ask", "",
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
 			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; "+
-			"of the shape basic, some of requests,panels,flushes; empty: all")
+			"of the shape basic, some of requests,panels,flushes; of the shape refresh, some of one,three,small; "+
+			"empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")

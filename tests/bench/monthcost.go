@@ -44,8 +44,18 @@ func (c queryCost) String() string {
 	return fmt.Sprintf("CPU %v at first, then %v", c.first.Round(time.Millisecond), c.repeated.Round(time.Millisecond))
 }
 
-// measureQuery runs a query once and then rounds times more, and verifies every response.
-func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Result, rounds int) (queryCost, error) {
+// measureQuery has a query computed once and then rounds times more, and verifies every response.
+func (s *system) measureQuery(
+	ctx context.Context, q month.Query, want month.Result, rounds int,
+) (cost queryCost, err error) {
+	err = s.withoutReuse(ctx, func() (err error) {
+		cost, err = s.runQuery(ctx, q, want, rounds)
+		return err
+	})
+	return cost, err
+}
+
+func (s *system) runQuery(ctx context.Context, q month.Query, want month.Result, rounds int) (queryCost, error) {
 	client := node.NewClient(s.urls[0], 1).WithTimeout(queryDurationMax)
 	defer client.Close()
 	tolerance := month.Exact
@@ -63,10 +73,18 @@ func (s *system) measureQuery(ctx context.Context, q month.Query, want month.Res
 	verified := map[string]bool{}
 	var latencies []time.Duration
 	for run := 0; run <= rounds && cost.valid(); run++ {
+		vary := s.asNew
+		if q.OfDashboard && !s.peer { // Different panels have terms in common.
+			vary = variantOf
+		}
+		path, err := vary(q.Path)
+		if err != nil {
+			return cost, err
+		}
 		highest := watchHighest(ctx, memoryPoll, s.residentWithChildren)
 		nodes := s.cpuOfEach()
 		cpu, began := s.cpuWithChildren(), time.Now()
-		response, err := client.Do(ctx, q.Method, q.Path, q.Body, linesHeaders...)
+		response, err := client.Do(ctx, q.Method, path, q.Body, linesHeaders...)
 		latency := time.Since(began)
 		cost.memory = max(cost.memory, highest())
 		if err == nil {

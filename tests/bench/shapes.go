@@ -50,7 +50,7 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape, basicShape}
+	names := []string{monthShape, hostsShape, refreshShape, agedShape, everydayShape, historyShape, basicShape}
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
 	}
@@ -77,6 +77,9 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	}
 	if err == nil && slices.Contains(strings.Split(o.shapes, ","), hostsShape) {
 		err = measureMonth(ctx, o, hostsShape, folder, out)
+	}
+	if err == nil && slices.Contains(strings.Split(o.shapes, ","), refreshShape) {
+		err = measureRefreshes(ctx, o, folder, out)
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), agedShape)) {
 		err = measureAged(ctx, o, folder, out)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -54,6 +55,8 @@ type system struct {
 	// allowsRejections makes requests with rejected samples count in rejected, instead of ending the run.
 	allowsRejections bool
 	rejected         atomic.Int64
+
+	requested sync.Map // the paths that asNew has seen
 }
 
 // cpu returns the CPU time that all of its processes have used.

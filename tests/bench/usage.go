@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -74,4 +75,20 @@ func (s *system) countSyncs(ctx context.Context, span time.Duration) (total floa
 		}
 	}
 	return total
+}
+
+// anonymous returns the anonymous memory of the node and its SQL processes.
+func (s *system) anonymous() (bytes int64) {
+	commandOf := func(pid int) string {
+		command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+		return string(command)
+	}
+	for i, pid := range node.WithChildren(s.pids) {
+		if i >= len(s.pids) && commandOf(pid) == commandOf(s.pids[0]) {
+			continue // Until its exec, a child reports the memory of its parent.
+		}
+		memory, _ := node.MemoryOf(pid) // A child may have ended.
+		bytes += memory.Anon
+	}
+	return bytes
 }

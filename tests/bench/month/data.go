@@ -3,11 +3,13 @@
 // data.go and values.go generate the series from a seed, load.go encodes them as remote writes, and queries.go lists
 // the queries. The expected result of each comes from the generator: in PromQL from Prometheus' engine (engine.go),
 // in SQL from a plain loop (grouping.go). grafana.go takes the queries from dashboard files instead, and schema.go
-// derives series that they select. hosts.go has many hosts for a short time.
+// derives series that they select. hosts.go has many hosts for a short time. console.go has dashboards as the console
+// requests them.
 package month
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 
@@ -66,6 +68,7 @@ var (
 type Data struct {
 	seed    uint64
 	span    time.Duration
+	end     time.Time
 	scrapes int
 	series  []series
 }
@@ -77,21 +80,28 @@ type series struct {
 }
 
 // New returns the data of a seed that covers span and ends at End.
-func New(seed uint64, span time.Duration) *Data {
-	d := &Data{seed: seed, span: span, scrapes: int(span / scrapeInterval)}
-	for host := range hosts {
+func New(seed uint64, span time.Duration) *Data { return Scaled(seed, span, End, 1) }
+
+// Scaled is like New with another end, and scale times the hosts and pods.
+func Scaled(seed uint64, span time.Duration, end time.Time, scale float64) *Data {
+	d := newData(seed, span, end)
+	for host := range int(math.Ceil(hosts * scale)) {
 		d.addHost(host)
 	}
-	for pod := range pods {
+	for pod := range int(math.Ceil(pods * scale)) {
 		d.addPod(pod)
 	}
 	return d
 }
 
+func newData(seed uint64, span time.Duration, end time.Time) *Data {
+	return &Data{seed: seed, span: span, end: end, scrapes: int(span / scrapeInterval)}
+}
+
 // String identifies the data.
 func (d *Data) String() string {
 	return fmt.Sprintf("%d samples in %d series of seed %d, %v until %s",
-		d.scrapes*len(d.series), len(d.series), d.seed, d.span, End.Format(time.RFC3339))
+		d.scrapes*len(d.series), len(d.series), d.seed, d.span, d.end.Format(time.RFC3339))
 }
 
 // target returns a function that adds a series to a new target, which is scraped at a millisecond of its own.
@@ -103,7 +113,7 @@ func (d *Data) target(targetLabels ...string) (add func(name string, v values, m
 		if v.kind == bucket { // The buckets of a histogram count the same requests.
 			v.random.Seed(^d.seed, uint64(offset))
 		}
-		d.series = append(d.series, series{labels.FromStrings(all...), End.Add(-d.span).UnixMilli() + offset, v})
+		d.series = append(d.series, series{labels.FromStrings(all...), d.end.Add(-d.span).UnixMilli() + offset, v})
 	}
 }
 
@@ -131,7 +141,7 @@ func (d *Data) addPod(pod int) {
 	}
 	traffic := float64(int(50) << (pod % 7))
 	add("up", of(up, 0, 1, 1))
-	add("process_start_time_seconds", of(startTime, 0, float64(End.Add(-d.span).Unix()), 1))
+	add("process_start_time_seconds", of(startTime, 0, float64(d.end.Add(-d.span).Unix()), 1))
 	add("container_cpu_usage_seconds_total", of(counter, 1e6+traffic*2e3, 0, 1e6))
 	add("container_memory_working_set_bytes", of(gauge, 200, 50_000+20*traffic, perPage))
 	add("http_requests_total", of(counter, traffic, 0, 1), "method", "GET")

@@ -44,7 +44,7 @@ var (
 // FromDashboards returns the distinct queries of Grafana's dashboard files over a span, and data that they select. Each
 // query is named after its file and its position there.
 func FromDashboards(seed uint64, span time.Duration, files []string) (*Data, []Query, error) {
-	d := &Data{seed: seed, span: span, scrapes: int(span / scrapeInterval)}
+	d := newData(seed, span, End)
 	step := max(scrapeInterval, (span / panelSteps).Truncate(time.Second))
 	var queries []Query
 	metrics, seen := schema{}, map[string]bool{}

@@ -26,7 +26,7 @@ var hostPanels = []struct{ name, expr string }{
 
 // ManyHosts returns the data of 500 hosts, and queries for few of them.
 func ManyHosts(seed uint64, span time.Duration) (*Data, []Query) {
-	d := &Data{seed: seed, span: span, scrapes: int(span / scrapeInterval)}
+	d := newData(seed, span, End)
 	for host := range manyHosts {
 		d.addHost(host)
 	}

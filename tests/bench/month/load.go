@@ -3,6 +3,7 @@ package month
 import (
 	"encoding/binary"
 	"math"
+	"time"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/model/labels"
@@ -25,22 +26,31 @@ type Load struct {
 	values []values // by series
 	scrape int      // the first one of the next request
 	series int      // likewise
+	until  int      // the scrape before which it ends
 
 	plain, message []byte
 }
 
 // Load returns a load that starts at the first sample.
 func (d *Data) Load() *Load {
-	l := &Load{data: d}
+	l := &Load{data: d, until: d.scrapes}
 	for i := range d.series {
 		l.values = append(l.values, d.series[i].values)
 	}
 	return l
 }
 
+// Extend continues the series beyond the end of the load, by whole scrapes.
+func (l *Load) Extend(by time.Duration) { l.until += int(by / scrapeInterval) }
+
+// End returns the time up to which the load has all samples.
+func (l *Load) End() time.Time {
+	return l.data.end.Add(time.Duration(l.until)*scrapeInterval - l.data.span)
+}
+
 // Next returns the next request, or one without samples at the end.
 func (l *Load) Next() (r scrape.Request) {
-	scrapes := min(scrapesPerRequest, l.data.scrapes-l.scrape)
+	scrapes := min(scrapesPerRequest, l.until-l.scrape)
 	if scrapes == 0 {
 		return r
 	}

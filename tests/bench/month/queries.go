@@ -28,6 +28,13 @@ type Query struct {
 	Expect func(context.Context) (Result, error)
 }
 
+const (
+	// ErrorSLO is the share of requests that have failed in 30 days.
+	ErrorSLO   = `sum(increase(http_request_errors_total[30d])) / sum(increase(http_requests_total[30d]))`
+	latencySLO = `sum by (namespace) (increase(http_request_duration_seconds_bucket{le="0.25"}[30d])) / ` +
+		`sum by (namespace) (increase(http_request_duration_seconds_bucket{le="+Inf"}[30d]))`
+)
+
 // panels are the queries in PromQL. Those without a step are instant queries; the others chart the whole span.
 var panels = []struct {
 	name string
@@ -41,7 +48,7 @@ var panels = []struct {
 	{"cpu-1h-by-1h", time.Hour, `sum by (instance) (rate(node_cpu_seconds_total{mode!="idle"}[1h]))`},
 	{"cpu-selector", time.Hour, `node_cpu_seconds_total{instance="node-1:9100"}`},
 	{"memory-sum", 15 * time.Minute, `sum by (namespace) (container_memory_working_set_bytes)`},
-	{"error-slo", 0, `sum(increase(http_request_errors_total[30d])) / sum(increase(http_requests_total[30d]))`},
+	{"error-slo", 0, ErrorSLO},
 	{"error-ratio", time.Hour, `sum by (namespace) (rate(http_request_errors_total[1h])) / ` +
 		`sum by (namespace) (rate(http_requests_total[1h]))`},
 	{"one-namespace", 10 * time.Minute, `sum(rate(http_requests_total{namespace="shop"}[1h]))`},
@@ -53,8 +60,7 @@ var panels = []struct {
 		"latency-daily", day,
 		`histogram_quantile(0.95, sum by (namespace, le) (increase(http_request_duration_seconds_bucket[1d])))`,
 	},
-	{"latency-slo", 0, `sum by (namespace) (increase(http_request_duration_seconds_bucket{le="0.25"}[30d])) / ` +
-		`sum by (namespace) (increase(http_request_duration_seconds_bucket{le="+Inf"}[30d]))`},
+	{"latency-slo", 0, latencySLO},
 	{"topk", 30 * time.Minute, `topk(5, sum by (pod) (rate(container_cpu_usage_seconds_total[30m])))`},
 	{"changes", 3 * time.Hour, `sum by (namespace) (changes(process_start_time_seconds[6h]))`},
 	{"subquery-peak", 0, `max_over_time(sum by (namespace) (rate(http_requests_total[5m]))[30d:5m])`},
@@ -94,7 +100,7 @@ func (d *Data) Queries() (all []Query) {
 
 // promQL returns a query whose range, if it has one, is aligned with its step, as Grafana's are.
 func (d *Data) promQL(name, expr string, step time.Duration) Query {
-	start, end := End.Add(step-d.span).Truncate(step), End.Truncate(step)
+	start, end := d.end.Add(step-d.span).Truncate(step), d.end.Truncate(step)
 	if start.After(end) {
 		start = end
 	}

@@ -1,0 +1,71 @@
+package month
+
+import (
+	"maps"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// overview has the charts of a dashboard of all hosts and pods.
+var overview = []string{
+	`sum by (mode) (rate(node_cpu_seconds_total[$__rate_interval]))`,
+	`1 - avg by (instance) (rate(node_cpu_seconds_total{mode="idle"}[$__rate_interval]))`,
+	`sum by (namespace) (rate(http_request_errors_total[$__rate_interval])) / ` +
+		`sum by (namespace) (rate(http_requests_total[$__rate_interval]))`,
+	`histogram_quantile(0.99, sum by (le) (rate(http_request_duration_seconds_bucket[$__rate_interval])))`,
+	`topk(5, sum by (pod) (rate(container_cpu_usage_seconds_total[$__rate_interval])))`,
+	`max by (namespace) (max_over_time(container_memory_working_set_bytes[$__rate_interval]))`,
+}
+
+// Dashboard is a page of the console, whose time range ends now.
+type Dashboard struct {
+	Name       string
+	span, step time.Duration // without a step, the panels show single values
+	panels     []string
+	// OfPeer is how far VictoriaMetrics may differ. That is most for rates of few samples.
+	OfPeer Tolerance
+}
+
+// Dashboards have the steps that the console chooses for their ranges (windowOf in its query/windows.js).
+var Dashboards = []Dashboard{
+	{"1 hour", time.Hour, scrapeInterval, overview, Rough},
+	{"7 days", 7 * day, 30 * time.Minute, overview, Similar},
+	{"30 days", Span, 2 * time.Hour, overview, Similar},
+	{"SLO panel", Span, 0, []string{latencySLO}, Similar},
+}
+
+// Requests returns the paths that the console requests for each panel. A chart has one for the multiples of the step,
+// and one for the end of the range (stepRequests in its query/sources/promql.js).
+func (d Dashboard) Requests(now time.Time) (panels [][]string) {
+	iso := func(t time.Time) []string { return []string{t.UTC().Format(time.RFC3339)} }
+	for _, expr := range d.panels {
+		parameters := url.Values{"query": {interpolate(expr, d.span, d.step)}, "limit": {"1000"}}
+		if d.step == 0 {
+			parameters["time"], parameters["limit"] = iso(now), []string{"10000"}
+			panels = append(panels, []string{"/api/v1/query?" + parameters.Encode()})
+			continue
+		}
+		parameters.Set("step", strconv.Itoa(int(d.step.Seconds())))
+		var paths []string
+		for _, start := range []time.Time{now.Add(-d.span).Truncate(d.step), now} {
+			parameters["start"], parameters["end"] = iso(start), iso(now)
+			paths = append(paths, "/api/v1/query_range?"+parameters.Encode())
+		}
+		panels = append(panels, paths)
+	}
+	return panels
+}
+
+// ParsePanel joins the responses to the requests of a panel.
+func ParsePanel(bodies ...string) (Result, error) {
+	all := Result{}
+	for _, body := range bodies {
+		one, err := parsePromQL(body)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, one)
+	}
+	return all, nil
+}

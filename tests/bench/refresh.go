@@ -1,0 +1,179 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+)
+
+const refreshShape = "refresh"
+
+// refreshTrial is a month that continues until now, with an SLO rule (refreshrule.go) and with dashboards
+// (refreshpanels.go). All systems have their default caches. They are measured in turn, and must have the same results.
+type refreshTrial struct {
+	trial
+	name     string
+	incoming *month.Load
+	browsers []*node.Client // by system
+	rows     []string
+	measured map[string][][]float64 // by row and system
+}
+
+// measureRefreshes prints a table each for one node, three nodes, and a node in a small container.
+func measureRefreshes(ctx context.Context, o options, folder string, out io.Writer) error {
+	isPeer := func(s starter) bool { return s.name == "peer" }
+	parts := []string{"one", "three", "small"}
+	if o.chosen != "" {
+		parts = strings.Split(o.chosen, ",")
+	}
+	for _, part := range parts {
+		t := &refreshTrial{trial: trial{options: o}, name: part, measured: map[string][][]float64{}}
+		t.folder = filepath.Join(folder, refreshShape)
+		switch part {
+		case "one":
+			t.starters = o.singleNodes()
+		case "three":
+			t.starters = slices.DeleteFunc(o.threeNodes(), isPeer)
+		case "small":
+			t.starters, t.memory = slices.DeleteFunc(o.singleNodes(), isPeer), "512m"
+		default:
+			return fmt.Errorf("-ask is %q, expected a comma list of one, three and small", o.chosen)
+		}
+		if len(t.starters) == 0 || isPeer(t.starters[0]) {
+			return fmt.Errorf("-systems is %q, which leaves no node for the part %s", o.systems, part)
+		}
+		err := t.measure(ctx)
+		t.printRatios(out)
+		//nolint:contextcheck // What was started ends in any case.
+		if err := errors.Join(err, t.stop(), os.RemoveAll(t.folder)); err != nil {
+			return fmt.Errorf("%s: %w", part, err)
+		}
+	}
+	return nil
+}
+
+func (t *refreshTrial) measure(ctx context.Context) error {
+	if err := t.start(ctx); err != nil {
+		return err
+	}
+	for _, s := range t.systems {
+		browser := node.NewClient(s.urls[0], browserConnections).WithTimeout(queryDurationMax)
+		defer browser.Close()
+		t.browsers = append(t.browsers, browser)
+	}
+	for _, phase := range []struct {
+		name string
+		run  func(context.Context) error
+	}{
+		{"ingest", t.ingest}, {"rule", t.evaluateRule}, {"first-loads", t.loadFirst}, {"refreshes", t.refresh},
+	} {
+		began := time.Now()
+		var peaks []func() int64
+		for _, s := range t.systems {
+			peaks = append(peaks, watchHighest(ctx, 4*memoryPoll, s.anonymous))
+		}
+		err := t.profiled(ctx, t.name+"."+phase.name, t.systems, func() error { return phase.run(ctx) })
+		for i, peak := range peaks {
+			t.note(phase.name+": peak anonymous MiB", i, float64(peak()/mebi))
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", phase.name, err)
+		}
+		progress("%s: %s took %v", t.name, phase.name, time.Since(began).Round(time.Second))
+	}
+	return t.checkReused(ctx)
+}
+
+// ingest loads a month that leaves time for the rule and the refreshes. It does not end at a multiple of any step.
+func (t *refreshTrial) ingest(ctx context.Context) error {
+	end := time.Now().Add(-ruleHours*time.Hour - refreshSpan).Truncate(time.Minute).Add(-time.Second)
+	data := month.Scaled(t.seed, month.Span, end, t.scale)
+	progress("loading %v", data)
+	t.incoming = data.Load()
+	took, err := sendShape(ctx, source{t.incoming.Next, math.Inf(1)}, t.systems, t.connections)
+	if err != nil {
+		return err
+	}
+	for i := range took {
+		t.note("ingest: CPU-seconds a million, settled", i, took[i].cpuSettled())
+	}
+	return nil
+}
+
+// advance sends the samples of some more time to all systems.
+func (t *refreshTrial) advance(ctx context.Context, by time.Duration) error {
+	t.incoming.Extend(by)
+	queues := produce(ctx, source{t.incoming.Next, math.Inf(1)}, len(t.systems))
+	return onAll(t.systems, func(i int, s *system) error {
+		_, err := consume(ctx, s, queues[i], 1)
+		return err
+	})
+}
+
+// flushNodes stands for the nodes' hourly flush. VictoriaMetrics flushes every few seconds by itself.
+func (t *refreshTrial) flushNodes(ctx context.Context) error {
+	return onAll(t.systems, func(_ int, s *system) error {
+		if s.peer {
+			return nil
+		}
+		return s.settle(ctx)
+	})
+}
+
+// note adds a measurement of a system to a row, which shows their mean.
+func (t *refreshTrial) note(row string, system int, figure float64) {
+	if t.measured[row] == nil {
+		t.rows = append(t.rows, row)
+		t.measured[row] = make([][]float64, len(t.systems))
+	}
+	t.measured[row][system] = append(t.measured[row][system], figure)
+}
+
+// printRatios prints the figures of the first system, and their ratios to those of each other one.
+func (t *refreshTrial) printRatios(out io.Writer) {
+	line := func(first string, cell func(system int) string) {
+		_, _ = fmt.Fprintf(out, "| %s \t", first)
+		for i := range t.systems {
+			_, _ = fmt.Fprintf(out, "| %s \t", cell(i))
+		}
+		_, _ = fmt.Fprintln(out, "|")
+	}
+	line(t.name, func(i int) string {
+		if i == 0 {
+			return t.systems[i].name
+		}
+		return "ratio to " + t.systems[i].name
+	})
+	line("---", func(int) string { return "---" })
+	for _, row := range t.rows {
+		line(row, func(i int) string {
+			switch all := t.measured[row]; {
+			case all[i] == nil:
+				return unknown
+			case i == 0:
+				return formatFigure(mean(all[i]))
+			default:
+				return compared(all, 0, i, mean)
+			}
+		})
+	}
+	_, _ = fmt.Fprintln(out)
+}
+
+func mean(figures []float64) float64 {
+	var sum float64
+	for _, figure := range figures {
+		sum += figure
+	}
+	return sum / float64(len(figures))
+}

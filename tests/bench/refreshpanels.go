@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
+)
+
+const (
+	refreshInterval = 15 * time.Second
+	// refreshSpan is the time that the refreshes cover. They start that far in the past, and so need no pauses.
+	refreshSpan = 3 * time.Minute
+	// peerLagMax is how late a sample may be. A later one empties the peer's result cache, within peerFlush.
+	peerLagMax = 290 * time.Second
+	// browserConnections is how many connections a browser opens to a server.
+	browserConnections = 6
+)
+
+// variation is variantOf or unvaried.
+type variation func(path string) (string, error)
+
+func unvaried(path string) (string, error) { return path, nil }
+
+// loadFirst measures dashboards that no system has seen before.
+func (t *refreshTrial) loadFirst(ctx context.Context) error {
+	for range t.rounds {
+		if err := t.advance(ctx, refreshInterval); err != nil {
+			return err
+		}
+		if err := t.loadNew(ctx, variantOf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *refreshTrial) loadNew(ctx context.Context, vary variation) error {
+	return t.systems[0].withoutReuse(ctx, func() error { return t.loadDashboards(ctx, "first load", vary) })
+}
+
+// refresh opens the dashboards, and loads them again after each scrape. The nodes flush once on the way.
+func (t *refreshTrial) refresh(ctx context.Context) error {
+	if err := t.advance(ctx, max(0, time.Since(t.incoming.End())-refreshSpan)); err != nil {
+		return err
+	}
+	if t.peer() >= 0 {
+		if err := fleet.Pause(ctx, peerFlush); err != nil {
+			return err
+		}
+	}
+	const loads = int(refreshSpan / refreshInterval)
+	for load := range loads {
+		if t.peer() >= 0 && time.Since(t.incoming.End()) > peerLagMax {
+			return errors.New("the samples are too late for VictoriaMetrics to keep its result cache; lower -scale")
+		}
+		err := t.advance(ctx, refreshInterval)
+		if err == nil && load == loads/2 {
+			err = t.flushNodes(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		switch load {
+		case 0:
+			err = t.loadNew(ctx, unvaried)
+		case 1: // A node keeps some results only once their query has been repeated.
+			err = t.loadDashboards(ctx, "second load", unvaried)
+		default:
+			err = t.loadDashboards(ctx, "refresh", unvaried)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadDashboards measures each dashboard on each system, and compares their results.
+func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary variation) error {
+	for _, d := range month.Dashboards {
+		var first []month.Result
+		for i, s := range t.systems {
+			got, cpu, err := t.loadPanels(ctx, i, d.Requests(t.incoming.End()), vary)
+			if i == 0 {
+				first = got
+			}
+			tolerance := month.Exact
+			if s.peer {
+				tolerance = d.OfPeer
+			}
+			if err := errors.Join(err, comparePanels(got, first, tolerance)); err != nil {
+				return fmt.Errorf("%s of %s: %w", d.Name, s.name, err)
+			}
+			t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
+		}
+	}
+	return nil
+}
+
+// checkReused compares what the first system reuses with what it computes. That needs no other system.
+func (t *refreshTrial) checkReused(ctx context.Context) error {
+	for _, d := range month.Dashboards {
+		requests := d.Requests(t.incoming.End())
+		reused, _, errReused := t.loadPanels(ctx, 0, requests, unvaried)
+		computed, _, errComputed := t.loadPanels(ctx, 0, requests, variantOf)
+		if err := errors.Join(errReused, errComputed); err != nil {
+			return err
+		}
+		if err := comparePanels(reused, computed, month.Exact); err != nil {
+			return fmt.Errorf("%s, refreshed against computed: %w", d.Name, err)
+		}
+	}
+	return nil
+}
+
+// loadPanels sends all requests at once, as a browser does. It returns the result of each panel, and the CPU time.
+func (t *refreshTrial) loadPanels(
+	ctx context.Context, system int, panels [][]string, vary variation,
+) (results []month.Result, cpu time.Duration, err error) {
+	s, client := t.systems[system], t.browsers[system]
+	var group errgroup.Group
+	bodies, before := make([][]string, len(panels)), s.cpu()
+	for p, paths := range panels {
+		bodies[p] = make([]string, len(paths))
+		for i := range paths {
+			group.Go(func() error {
+				path, err := vary(paths[i])
+				if err != nil {
+					return err
+				}
+				response, err := client.Do(ctx, http.MethodGet, path, "")
+				if err == nil && response.Status != http.StatusOK {
+					return &node.StatusError{Request: "GET " + path, Response: response}
+				}
+				bodies[p][i] = response.Body
+				return err
+			})
+		}
+	}
+	if err := errors.Join(group.Wait(), fleet.Pause(ctx, afterSmallResponse)); err != nil {
+		return nil, 0, err
+	}
+	cpu = s.cpu() - before
+	for p := range bodies {
+		result, err := month.ParsePanel(bodies[p]...)
+		if len(result) == 0 {
+			return nil, 0, errors.Join(fmt.Errorf("panel %d has no values", p+1), err)
+		}
+		results = append(results, result)
+	}
+	return results, cpu, nil
+}
+
+func comparePanels(got, want []month.Result, tolerance month.Tolerance) error {
+	for p := range got {
+		if err := got[p].Compare(want[p], tolerance); err != nil {
+			return fmt.Errorf("panel %d: %w", p+1, err)
+		}
+	}
+	return nil
+}
