@@ -29,7 +29,7 @@ type variation func(path string) (string, error)
 
 func unvaried(path string) (string, error) { return path, nil }
 
-// loadFirst measures dashboards that no system has seen before.
+// loadFirst measures dashboards that no system has seen before. Their samples may be in its caches.
 func (t *refreshTrial) loadFirst(ctx context.Context) error {
 	for range t.rounds {
 		if err := t.advance(ctx, refreshInterval); err != nil {

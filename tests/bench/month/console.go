@@ -18,6 +18,13 @@ var overview = []string{
 	`max by (namespace) (max_over_time(container_memory_working_set_bytes[$__rate_interval]))`,
 }
 
+// eachPod has charts with a line for each series.
+var eachPod = []string{
+	`rate(http_requests_total[$__rate_interval])`,
+	`rate(container_cpu_usage_seconds_total[$__rate_interval])`,
+	`container_memory_working_set_bytes`,
+}
+
 // Dashboard is a page of the console, whose time range ends now.
 type Dashboard struct {
 	Name       string
@@ -27,12 +34,15 @@ type Dashboard struct {
 	OfPeer Tolerance
 }
 
-// Dashboards have the steps that the console chooses for their ranges (windowOf in its query/windows.js).
+// Dashboards have the steps that the console chooses for their ranges (windowOf in its query/windows.js), unless
+// their name has a step.
 var Dashboards = []Dashboard{
 	{"1 hour", time.Hour, scrapeInterval, overview, Rough},
 	{"7 days", 7 * day, 30 * time.Minute, overview, Similar},
 	{"30 days", Span, 2 * time.Hour, overview, Similar},
-	{"SLO panel", Span, 0, []string{latencySLO}, Similar},
+	{"30 days by 30 minutes", Span, 30 * time.Minute, overview, Similar},
+	{"7 days of each pod", 7 * day, 30 * time.Minute, eachPod, Similar},
+	{"SLO value", Span, 0, []string{latencySLO}, Similar},
 }
 
 // Requests returns the paths that the console requests for each panel. A chart has one for the multiples of the step,
