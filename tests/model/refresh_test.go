@@ -75,6 +75,7 @@ func (w *world) checkReuse() error {
 	if w.archive.prefix != "" { // Its days gain nothing, and may be most of a range.
 		return inOrder(w.readPanels, w.readPanels)
 	}
+	reused := 0
 	for _, p := range w.panels {
 		host := pick(w, restrictedHosts...)
 		hasSamples := func(from, until time.Duration) bool {
@@ -89,8 +90,13 @@ func (w *world) checkReuse() error {
 			if err := w.awaitReuse(p.request(w, viewer)); err != nil {
 				return fmt.Errorf("%v for the host %q: %w", &p, viewer, err)
 			}
-			w.total.addReused()
+			reused++
 		}
+	}
+	w.notef("%d panels", reused)
+	w.total.addReused(reused)
+	if reused == 0 && w.has("must-reuse") {
+		return errors.New("no panel has enough samples to be reused")
 	}
 	return nil
 }

@@ -53,10 +53,10 @@ func (t *tally) addPanels(requested, compared int) {
 	t.mu.panels.compared += compared
 }
 
-func (t *tally) addReused() {
+func (t *tally) addReused(panels int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.panels.reused++
+	t.mu.panels.reused += panels
 }
 
 func (t *tally) String() string {
