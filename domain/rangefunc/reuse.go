@@ -7,18 +7,19 @@ import (
 )
 
 // Identity describes what a part computes, but not from when to when. Parts of equal identity compute the same from
-// the same series, and if they have several steps, these lie on the same grid.
-func (q Query) Identity(part int) string {
+// the same series. If their phases are equal too, their steps lie on the same grid. Steps at multiples of the step,
+// as dashboards have, get an identity of their own.
+func (q Query) Identity(part int) (identity string, phase int64) {
 	p := q.parts[part]
-	var step, phase int64
+	var step int64
 	if q.steps > 1 {
 		step = q.step
 		phase = (p.First%step + step) % step
 	}
 	matchers := p.Matchers.List()
 	p.Matchers = metric.Matchers{} // It has pointers.
-	p.First = phase
-	return fmt.Sprintf("%#v %#v %d", p, matchers, step)
+	p.First = 0
+	return fmt.Sprintf("%#v %#v %d %t", p, matchers, step, phase == 0), phase
 }
 
 // IsEmpty reports whether there is no step.
@@ -95,8 +96,8 @@ func (r *Recorder) Recorded() *Recorded {
 	return &Recorded{table: r.builder.tables[0].Table, first: r.builder.query.parts[0].First}
 }
 
-// Replay adds some steps of a part from what was recorded for one of the same Identity, and passes them on to a
-// recorder. The same series must then be added with these steps as Series.Replayed.
+// Replay adds some steps of a part from what was recorded for one of the same identity and phase, and passes them on
+// to a recorder. The same series must then be added with these steps as Series.Replayed.
 func (b *Builder) Replay(part int, from *Recorded, steps Steps, to *Recorder) error {
 	t, p := &b.tables[part], &b.query.parts[part]
 	moved := int((p.First - from.first) / b.query.step)

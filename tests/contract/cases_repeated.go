@@ -96,6 +96,7 @@ func (d *dashboard) parts(width time.Duration, first int64) (parts []rangefunc.P
 		func(p *rangefunc.Part) { p.Matchers = d.host("a") },
 		func(p *rangefunc.Part) { p.Matchers = d.host("c") },
 		func(p *rangefunc.Part) { p.Range += 5 * time.Hour },
+		func(p *rangefunc.Part) { p.First -= 600_000 },
 		func(p *rangefunc.Part) { p.First-- },
 		func(p *rangefunc.Part) { p.First -= 2 * hour / 1000 },
 		func(p *rangefunc.Part) { p.First -= 24 * hour / 1000 },

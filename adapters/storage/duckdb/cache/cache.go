@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"cmp"
 	"container/list"
 	"sync"
 
@@ -55,18 +54,14 @@ type Cache struct {
 		bytes   int64      // of blocks
 		reading int64      // reserved for running reads
 		touched map[Key]struct{}
+		results results
 		stats   Stats
-
-		trials     *list.List      // like recent, for the results on trial
-		trialBytes int64           // their part of bytes
-		asked      map[uint64]bool // hashes of the keys that GetResult did not find
 	}
 }
 
 type entry struct {
-	key       Key
-	block     block
-	isOnTrial bool
+	key   Key
+	block block
 }
 
 // block is a Block with any content, or a Result.
@@ -85,8 +80,7 @@ type Stats struct {
 func New(bytesMax int64) *Cache {
 	c := &Cache{bytesMax: bytesMax}
 	c.mu.blocks, c.mu.recent, c.mu.touched = map[Key]*list.Element{}, list.New(), map[Key]struct{}{}
-	c.mu.trials = list.New()
-	c.mu.asked = map[uint64]bool{}
+	c.mu.results.missed = map[uint64]request{}
 	return c
 }
 
@@ -162,7 +156,7 @@ func Put[T Content](c *Cache, key Key, b *Block[T], validity func(Version) Valid
 	if b.bytes > c.bytesMax/limitDivisor || !c.evictFor(b.bytes) {
 		return
 	}
-	c.insert(&entry{key: key, block: b})
+	c.insert(key, b)
 }
 
 // Reserve reserves memory for a read until release is called. ok is false if that is too much.
@@ -202,30 +196,27 @@ func (c *Cache) evictFor(bytes int64) bool {
 		return false
 	}
 	for c.mu.bytes+c.mu.reading+bytes > c.bytesMax {
-		c.drop(cmp.Or(c.mu.trials.Back(), c.mu.recent.Back()))
+		victim := c.mu.recent.Back()
+		if key, ok := c.mu.results.onTrial.oldest(); ok {
+			victim = c.mu.blocks[key]
+		}
+		c.drop(victim)
 		c.mu.stats.Evictions++
 	}
 	return true
 }
 
-func (c *Cache) insert(k *entry) {
-	order := c.mu.recent
-	if k.isOnTrial {
-		order = c.mu.trials
-		c.mu.trialBytes += k.block.Bytes()
-	}
-	c.mu.blocks[k.key] = order.PushFront(k)
-	c.mu.bytes += k.block.Bytes()
+func (c *Cache) insert(key Key, b block) {
+	c.mu.blocks[key] = c.mu.recent.PushFront(&entry{key: key, block: b})
+	c.mu.bytes += b.Bytes()
 }
 
 func (c *Cache) drop(e *list.Element) {
 	k, _ := e.Value.(*entry)
-	order := c.mu.recent
-	if k.isOnTrial {
-		order = c.mu.trials
-		c.mu.trialBytes -= k.block.Bytes()
+	if result, ok := k.block.(*resultBlock); ok {
+		result.leaveShare()
 	}
-	order.Remove(e)
+	c.mu.recent.Remove(e)
 	delete(c.mu.blocks, k.key)
 	c.mu.bytes -= k.block.Bytes()
 }

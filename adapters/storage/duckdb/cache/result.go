@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"container/list"
 	"hash/maphash"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -19,87 +20,175 @@ type Result struct {
 	Value interface{ Bytes() int64 }
 }
 
-// resultBlock is a Result in the cache.
+const (
+	// All results of repeated queries together take at most 1/resultsDivisor of the cache.
+	resultsDivisor = 4
+	// Those of other queries are on trial. They take only free memory, at most 1/trialDivisor, and are evicted first.
+	trialDivisor = 64
+	// missedMax bounds the queries that the cache remembers without having their results.
+	missedMax = 1 << 15
+)
+
+// request is one call of GetResult.
+type request struct {
+	number uint64 // from 1 on
+	phase  int64
+}
+
+// resultBlock is a Result in the cache. Like any block it is in Cache.mu.recent, and also in a share.
 type resultBlock struct {
 	Result
 	bytes int64
+	used  request // the last one for it
+	share *share
+	place *list.Element // in share.keys
 }
 
 func (b *resultBlock) Bytes() int64     { return b.bytes }
 func (b *resultBlock) Version() Version { return b.Basis.Version }
 
-const (
-	// The results of queries that have not been repeated are on trial. They take only free memory, at most
-	// 1/trialDivisor of the cache, and are evicted first.
-	trialDivisor = 64
-	// askedMax bounds the queries that the cache remembers without having their results.
-	askedMax = 1 << 15
-)
-
-var askedSeed = maphash.MakeSeed()
-
-// ResultBytesMax bounds the results that one selector adds for all its files together.
-func (c *Cache) ResultBytesMax(isRepeated bool) int64 {
-	if isRepeated {
-		return c.bytesMax / limitDivisor
-	}
-	return c.bytesMax / trialDivisor
+// share has the results that share a limit.
+type share struct {
+	keys  list.List // of Key, most recently used first
+	bytes int64
 }
 
-// GetResult returns the result of a query, whose Value is nil if there is none, and whether it was requested before. A
-// query that has moved on to the next period takes its result along.
-func (c *Cache) GetResult(key Key) (_ Result, isRepeated bool) {
-	previous := key
-	previous.Period--
+// results is what the cache knows of results. Its lock guards them.
+type results struct {
+	repeated, onTrial share
+	requests          uint64
+	missed            map[uint64]request // the last one that found nothing, by the hash of its key
+}
+
+var missedSeed = maphash.MakeSeed()
+
+// Lookup is what the cache has for a query in one file.
+type Lookup struct {
+	Result         // Its Value is nil if there is none.
+	BytesMax int64 // of a new result for which there may be room
+
+	key      Key
+	request  request
+	previous uint64 // the number of the query's previous request, or 0
+}
+
+// IsRepeated reports whether the query was requested before, with the same phase.
+func (l *Lookup) IsRepeated() bool { return l.previous > 0 }
+
+// GetResult looks up a query that reads the given number of files. A key has one result, which serves only the same
+// phase of steps. A query that has moved on to the next period takes its result along.
+func (c *Cache) GetResult(key Key, phase int64, files int) Lookup {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, k := range [...]Key{key, previous} {
-		if e, ok := c.mu.blocks[k]; ok {
-			found, _ := e.Value.(*entry)
-			c.drop(e)
-			c.insert(&entry{key: key, block: found.block})
-			b, _ := found.block.(*resultBlock)
-			return b.Result, true
+	c.mu.results.requests++
+	l := Lookup{key: key, request: request{number: c.mu.results.requests, phase: phase}}
+	earlier := key
+	earlier.Period--
+	for _, k := range [...]Key{key, earlier} {
+		if b := c.resultOf(k); b != nil && b.used.phase == phase {
+			l.Result, l.previous = b.Result, b.used.number
+			c.drop(c.mu.blocks[k])
+			l.BytesMax = c.resultBytesMax(&l, files)
+			c.admit(&l, b)
+			return l
 		}
 	}
-	hash := maphash.Comparable(askedSeed, key)
-	isRepeated = c.mu.asked[hash] || c.mu.asked[maphash.Comparable(askedSeed, previous)]
-	if len(c.mu.asked) >= askedMax {
-		clear(c.mu.asked)
+	missed := c.mu.results.missed
+	for _, k := range [...]Key{key, earlier} {
+		if last := missed[maphash.Comparable(missedSeed, k)]; last.phase == phase {
+			l.previous = max(l.previous, last.number)
+		}
 	}
-	c.mu.asked[hash] = true
-	return Result{}, isRepeated
+	if len(missed) >= missedMax {
+		clear(missed)
+	}
+	missed[maphash.Comparable(missedSeed, key)] = l.request
+	l.BytesMax = c.resultBytesMax(&l, files)
+	return l
 }
 
-// PutResult replaces the result of a query, if there is room. isRepeated is what GetResult has returned.
-func (c *Cache) PutResult(key Key, r Result, isRepeated bool) {
-	b := &resultBlock{Result: r, bytes: r.Value.Bytes() + int64(len(key.Query)) + 2*blockBytes}
-	if b.bytes > c.ResultBytesMax(isRepeated) {
-		return
-	}
+// PutResult replaces the result of a lookup, if there is room.
+func (c *Cache) PutResult(l *Lookup, r Result) {
+	b := &resultBlock{Result: r, bytes: r.Value.Bytes() + int64(len(l.key.Query)) + 3*blockBytes}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e, ok := c.mu.blocks[key]; ok {
-		c.drop(e)
-	}
-	makeRoom := c.evictTrialsFor
-	if isRepeated {
-		makeRoom = c.evictFor
-	}
-	if makeRoom(b.bytes) {
-		c.insert(&entry{key: key, block: b, isOnTrial: !isRepeated})
-	}
+	c.admit(l, b)
 }
 
-// evictTrialsFor is evictFor for a result on trial, which evicts only others of its kind.
-func (c *Cache) evictTrialsFor(bytes int64) bool {
-	others := c.mu.bytes - c.mu.trialBytes + c.mu.reading
-	room := min(c.bytesMax/trialDivisor, c.bytesMax-others)
-	if bytes > room {
-		return false
+// admit adds the result of a lookup if its share has room. Here and below, the caller holds the lock.
+func (c *Cache) admit(l *Lookup, b *resultBlock) {
+	to, bytesMax := c.shareOf(l)
+	if old := c.resultOf(l.key); old != nil {
+		if old.share == &c.mu.results.repeated && !l.IsRepeated() {
+			return
+		}
+		c.drop(c.mu.blocks[l.key])
 	}
-	for c.mu.trialBytes+bytes > room {
-		c.drop(c.mu.trials.Back())
+	for to.bytes+b.bytes > bytesMax {
+		victim := c.victimFor(l, to)
+		if victim == nil || b.bytes > bytesMax {
+			return
+		}
+		c.drop(victim)
 	}
-	return true
+	if !c.evictFor(b.bytes) {
+		return
+	}
+	b.used = l.request
+	b.share, b.place = to, to.keys.PushFront(l.key)
+	to.bytes += b.bytes
+	c.insert(l.key, b)
+}
+
+// shareOf returns the share for the result of a lookup, and its limit.
+func (c *Cache) shareOf(l *Lookup) (_ *share, bytesMax int64) {
+	if l.IsRepeated() {
+		return &c.mu.results.repeated, c.bytesMax / resultsDivisor
+	}
+	onTrial := &c.mu.results.onTrial
+	free := c.bytesMax - c.mu.bytes - c.mu.reading
+	return onTrial, min(c.bytesMax/trialDivisor, onTrial.bytes+free)
+}
+
+// victimFor returns the result of a share that may give way to that of a lookup, or nil. One that was used since the
+// query's previous request stays: the panels of a dashboard that does not fit would otherwise all evict each other.
+func (c *Cache) victimFor(l *Lookup, in *share) *list.Element {
+	key, ok := in.oldest()
+	if !ok || (l.IsRepeated() && c.resultOf(key).used.number > l.previous) {
+		return nil
+	}
+	return c.mu.blocks[key]
+}
+
+// resultBytesMax returns Lookup.BytesMax.
+func (c *Cache) resultBytesMax(l *Lookup, files int) int64 {
+	in, bytesMax := c.shareOf(l)
+	if c.victimFor(l, in) != nil {
+		return bytesMax / int64(files)
+	}
+	return min(bytesMax/int64(files), bytesMax-in.bytes)
+}
+
+// resultOf returns the result of a key, or nil.
+func (c *Cache) resultOf(key Key) *resultBlock {
+	e, ok := c.mu.blocks[key]
+	if !ok {
+		return nil
+	}
+	found, _ := e.Value.(*entry)
+	b, _ := found.block.(*resultBlock)
+	return b
+}
+
+// oldest returns the key of the least recently used result, if there is one.
+func (s *share) oldest() (key Key, ok bool) {
+	if last := s.keys.Back(); last != nil {
+		key, ok = last.Value.(Key)
+	}
+	return key, ok
+}
+
+func (b *resultBlock) leaveShare() {
+	b.share.keys.Remove(b.place)
+	b.share.bytes -= b.bytes
 }

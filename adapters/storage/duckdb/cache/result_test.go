@@ -13,8 +13,8 @@ func (s sized) Bytes() int64 { return int64(s) }
 
 // request looks a result up and stores it, as a query does. It reports whether it was there.
 func request(c *cache.Cache, key cache.Key) bool {
-	past, isRepeated := c.GetResult(key)
-	c.PutResult(key, cache.Result{Value: sized(4000)}, isRepeated)
+	past := c.GetResult(key, 0, 1)
+	c.PutResult(&past, cache.Result{Value: sized(4000)})
 	return past.Value != nil
 }
 
@@ -57,5 +57,47 @@ func TestResultMovesWithItsQuery(t *testing.T) {
 	c.Clear()
 	if bytes := c.Stats().Bytes; bytes != 0 {
 		t.Errorf("%d bytes after Clear", bytes)
+	}
+}
+
+// TestDashboardLargerThanTheCache has results of twice its size. A fixed part of them must stay, beside the chunks,
+// until another dashboard replaces it.
+func TestDashboardLargerThanTheCache(t *testing.T) {
+	const limit, panels = 1 << 20, 500
+	c := cache.New(limit)
+	cache.Put(c, cache.Key{}, blockOf(cache.Version{}, 1, 20_000, 1), is(cache.Version{}))
+	for _, dashboard := range []string{"a", "b"} {
+		for run := range 5 {
+			hits := 0
+			for panel := range panels {
+				if request(c, cache.Key{Query: dashboard + strconv.Itoa(panel)}) {
+					hits++
+				}
+			}
+			if run > 1 && hits < panels/10 {
+				t.Errorf("run %d of dashboard %s: %d hits, want a quarter of the cache", run, dashboard, hits)
+			}
+		}
+	}
+	if cache.Get[cache.Chunks](c, cache.Key{}, nil, is(cache.Version{})) == nil {
+		t.Error("the chunks were evicted")
+	}
+}
+
+// TestRecurringPhasesAreNoRepetition polls with steps that end now. Sooner or later each phase comes again.
+func TestRecurringPhasesAreNoRepetition(t *testing.T) {
+	c, key := cache.New(1<<20), cache.Key{Query: "q"}
+	request(c, key)
+	request(c, key)
+	one := c.Stats().Bytes
+	for run := range int64(20) {
+		l := c.GetResult(key, 1+run%4, 1)
+		c.PutResult(&l, cache.Result{Value: sized(4000)})
+		if l.Value != nil || l.IsRepeated() || c.Stats().Bytes != one {
+			t.Fatalf("run %d: %+v with %d bytes, want nothing and %d", run, l, c.Stats().Bytes, one)
+		}
+	}
+	if !request(c, key) {
+		t.Error("the result of the repeated phase was replaced")
 	}
 }

@@ -27,8 +27,7 @@ func isWorthKeeping(times metric.Interval) bool {
 
 // reuse is what the read of one selection takes from the cache, and what it records for the next query.
 type reuse struct {
-	key        cache.Key
-	isRepeated bool
+	past cache.Lookup
 
 	recorded *rangefunc.Recorded // or nil
 	replayed rangefunc.Steps     // the query's steps that come from recorded
@@ -57,7 +56,8 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 	if !hasSteps && !w.query.Parts()[part.selector].Function.HasMiddle() {
 		return
 	}
-	identity := ""
+	var identity string
+	var phase int64
 	for i := range part.others {
 		p := &part.others[i]
 		if !isWorthKeeping(p.spans.Hull().Intersect(p.extent.All)) {
@@ -68,20 +68,15 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 			continue
 		}
 		if identity == "" {
-			identity = w.query.Identity(part.selector)
+			identity, phase = w.query.Identity(part.selector)
 		}
-		r.key = cache.Key{Owner: p.shard.Owner(), Metric: p.metric, Query: identity, Period: w.period(part.selector)}
-		var past cache.Result
-		past, r.isRepeated = s.cache.GetResult(r.key)
-		bytesMax := s.cache.ResultBytesMax(r.isRepeated) / int64(len(part.others))
-		if bytesMax <= 0 { // There is no cache.
-			return
-		}
-		r.memory = outbound.NewLimitedMemoryScope(w.memory.spare(), bytesMax)
+		key := cache.Key{Owner: p.shard.Owner(), Metric: p.metric, Query: identity, Period: w.period(part.selector)}
+		r.past = s.cache.GetResult(key, phase, len(part.others))
+		r.memory = outbound.NewLimitedMemoryScope(w.memory.spare(), max(1, r.past.BytesMax)) // 0 would be no limit
 		if hasSteps {
-			r.planSteps(p, past, w.query, part.selector)
+			r.planSteps(p, w.query, part.selector)
 		} else {
-			r.planMiddles(p, past)
+			r.planMiddles(p)
 		}
 		p.reuse = r
 	}
@@ -98,9 +93,9 @@ func (w *pushdownReceiver) period(part int) int64 {
 }
 
 // planSteps replays the steps whose ranges are unchanged. It records the query if the next one could then replay more.
-func (r *reuse) planSteps(p *selection, past cache.Result, q rangefunc.Query, part int) {
-	if recorded, ok := past.Value.(*rangefunc.Recorded); ok {
-		if steps := q.Within(part, p.unchangedSince(past.Basis)); !steps.IsEmpty() {
+func (r *reuse) planSteps(p *selection, q rangefunc.Query, part int) {
+	if recorded, ok := r.past.Value.(*rangefunc.Recorded); ok {
+		if steps := q.Within(part, p.unchangedSince(r.past.Basis)); !steps.IsEmpty() {
 			r.recorded, r.replayed = recorded, steps
 			p.spans = p.spans.Without(q.NeededOnlyBy(part, steps))
 		}
@@ -112,19 +107,19 @@ func (r *reuse) planSteps(p *selection, past cache.Result, q rangefunc.Query, pa
 
 // planMiddles uses the cached middles if all their times are unchanged, unless new ones would be much longer.
 // Otherwise a repeated query records new ones.
-func (r *reuse) planMiddles(p *selection, past cache.Result) {
+func (r *reuse) planMiddles(p *selection) {
 	r.basis.Times = metric.Interval{
 		From: shardfile.FloorTo(r.basis.Times.From, shardfile.HourMicros) + shardfile.HourMicros + middleLead,
 		// The runs of the newest day are compacted again and again, which looks like a change.
 		To: shardfile.FloorTo(r.basis.Times.To, shardfile.DayMicros) - 1,
 	}
-	cached, ok := past.Value.(middles)
-	span := past.Basis.Times
+	cached, ok := r.past.Value.(middles)
+	span := r.past.Basis.Times
 	switch {
-	case ok && p.unchangedSince(past.Basis).Covers(span) && r.basis.Times.To-span.To <= shardfile.DayMicros:
+	case ok && p.unchangedSince(r.past.Basis).Covers(span) && r.basis.Times.To-span.To <= shardfile.DayMicros:
 		r.middles = cached
 		p.spans = p.spans.Without(span)
-	case r.isRepeated && isWorthKeeping(r.basis.Times):
+	case r.past.IsRepeated() && isWorthKeeping(r.basis.Times):
 		r.newMiddles = middles{}
 	}
 }
@@ -179,10 +174,10 @@ func (r *reuse) addSeries(id catalog.SeriesID, s rangefunc.Series, add func(rang
 // keepRecording caches what was recorded, after all series were added.
 func (r *reuse) keepRecording(c *cache.Cache) {
 	if r.newMiddles != nil {
-		c.PutResult(r.key, cache.Result{Basis: r.basis, Value: r.newMiddles}, r.isRepeated)
+		c.PutResult(&r.past, cache.Result{Basis: r.basis, Value: r.newMiddles})
 	}
 	if recorded := r.recorder.Recorded(); recorded != nil {
-		c.PutResult(r.key, cache.Result{Basis: r.basis, Value: recorded}, r.isRepeated)
+		c.PutResult(&r.past, cache.Result{Basis: r.basis, Value: recorded})
 	}
 }
 

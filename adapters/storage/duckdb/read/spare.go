@@ -9,7 +9,8 @@ import (
 )
 
 // lendingBudget is the memory budget of a query that lends what it can spare to recordings. It takes all of that back
-// before it rejects the query, so that no query fails because it is recorded. It is safe for concurrent use.
+// before it rejects the query, which therefore never fails because of its own recordings. To other queries they are
+// memory in use like any other. It is safe for concurrent use.
 type lendingBudget struct {
 	needed     *outbound.MemoryScope
 	isRecalled atomic.Bool // Recordings must free their memory.
