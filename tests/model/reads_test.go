@@ -64,7 +64,7 @@ func (w *world) readShifted() error {
 	q.Window = pick(w, "1d", "1w", "1mo")
 	q.Offset = pick(w, 6*time.Hour, -2*time.Hour, 330*time.Minute, 14*day, 3*day+time.Second)
 	w.notef("in windows of %s, shifted by %v", q.Window, q.Offset)
-	return w.compareAggregation(pick(w, oracle.Aggregate, oracle.Aggregate, queryCommand), q)
+	return w.compareAggregation(pick(w, oracle.Aggregate, oracle.AggregateTable, queryCommand), q)
 }
 
 func (w *world) compareAggregation(reader oracle.Reader, q oracle.Query) error {
@@ -97,8 +97,9 @@ func (w *world) readOverTime() error {
 		return errSkip
 	}
 	w.notef("as %s, until %s", q.Function, stamp(q.Until))
+	reader := pick(w, oracle.Aggregate, oracle.Aggregate, oracle.AggregateTable)
 	return w.read(archived, func(ctx context.Context, c *node.Client) error {
-		got, err := oracle.Aggregate(ctx, c, q)
+		got, err := reader(ctx, c, q)
 		if differences := w.samples.DifferencesOverTime(q, got); err == nil && differences != nil {
 			return fmt.Errorf("%s of %s: %s", q.Function, q.Kind, strings.Join(differences, "; "))
 		}

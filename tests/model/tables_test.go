@@ -162,6 +162,7 @@ var readers = []row{
 	{name: "read-sql-url", weight: 0.5, do: aggregating(oracle.SQLByURL)},
 	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},
 	{name: "read-sql-scan", weight: 1, do: aggregating(oracle.SQLScan)},
+	{name: "read-sql-aggregate", weight: 1, do: aggregating(oracle.AggregateTable)},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
 	{name: "read-shifted", weight: 2, do: (*world).readShifted},
 	{name: "read-cli", weight: 0.5, do: aggregating(queryCommand)},
