@@ -65,7 +65,8 @@ func TestAggregateArguments(t *testing.T) {
 		"'cpu', agg := 'most'":                 "agg: ",
 		"'cpu', step := '1h'":                  "unknown query parameter step",
 		"'cpu', level := 'none'":               "unknown query parameter level",
-		"'cpu', fill := 0":                     "every for window",
+		"'cpu', every := 300":                  "every: is",
+		"'cpu', width := '1h'":                 "every for window",
 		`'cpu', since := '-1h', "from" := '0'`: "more than once",
 		`'cpu', "tag.host" := NULL`:            "is NULL",
 		`'cpu', "tag.host" := '{}'::text[]`:    "empty list",
@@ -81,16 +82,29 @@ func TestAggregateArguments(t *testing.T) {
 	}
 }
 
-// TestAggregateTimesOverHTTP checks that the bounds of windows are in UTC, like the time of a sample.
+// TestAggregateTimesOverHTTP checks that UTC and local times, which are both a TIMESTAMP there, are told apart.
 func TestAggregateTimesOverHTTP(t *testing.T) {
 	t.Parallel()
-	got := start(t).post(t, "/sql?format=csv", `
+	s := start(t)
+	got := s.post(t, "/sql?format=csv", `
 		SELECT time, time AT TIME ZONE 'Europe/Rome' AS a, window_end AT TIME ZONE 'Europe/Rome' AS b, count
 		FROM aggregate('cpu', every := INTERVAL 1 DAY, timezone := 'Europe/Rome',
-			until := TIMESTAMP '2025-10-25 02:30')`)
+			until := TIMESTAMP '2025-10-25 02:30'::TIMESTAMPTZ)`)
 	want := "time,a,b,count\n2025-10-24T22:00:00.000000Z,2025-10-25T00:00:00.000000,2025-10-26T00:00:00.000000,9\n"
 	if got != want {
 		t.Errorf("%s, want\n%s", got, want)
+	}
+	for rest, want := range map[string]string{
+		"":                                  "count\n9\n",
+		"::TEXT, timezone := 'Europe/Rome'": "count\n3\n",
+		"::DATE, timezone := 'Europe/Rome'": "count\n66\n",
+		", timezone := 'Europe/Rome'":       "could be a local time or UTC",
+	} {
+		sql := "SELECT count FROM aggregate('cpu', until := (DATE '2025-10-25' + INTERVAL 150 MINUTE)" + rest + ")"
+		got, err := s.http.Do(t.Context(), http.MethodPost, "/sql?format=csv", sql, "Content-Type", "text/plain")
+		if err != nil || !strings.Contains(got.Body, want) {
+			t.Errorf("%s: %s (%v), want %s", sql, got.Body, err, want)
+		}
 	}
 }
 

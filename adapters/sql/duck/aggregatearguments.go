@@ -11,16 +11,18 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // aggregateParameters converts the argument of aggregateTable to parameters of GET /aggregate. The node checks them.
 func (r *run) aggregateParameters(row mapping.Value) (url.Values, error) {
-	parameters := url.Values{}
+	parameters, hasZoneless := url.Values{}, false
 	for i := range mapping.StructTypeChildCount(mapping.GetValueType(row)) / 2 {
 		name, value := mapping.GetStructChild(row, 2*i), mapping.GetStructChild(row, 2*i+1)
 		err := r.addParameter(parameters, mapping.GetVarchar(name), value)
+		hasZoneless = hasZoneless || isZoneless(typeOfValue(value))
 		mapping.DestroyValue(&name)
 		mapping.DestroyValue(&value)
 		if err != nil {
@@ -30,8 +32,15 @@ func (r *run) aggregateParameters(row mapping.Value) (url.Values, error) {
 	if r.zone != zoneUTC && !parameters.Has("timezone") {
 		parameters.Set("timezone", r.zone)
 	}
+	if hasZoneless && !r.instants && cmp.Or(parameters.Get("timezone"), zoneUTC) != zoneUTC {
+		return nil, errAmbiguousTimestamp
+	}
 	return parameters, nil
 }
+
+// errAmbiguousTimestamp is for DuckDB's dialect, in which both UTC and local times are a TIMESTAMP.
+var errAmbiguousTimestamp = fault.New(fault.Invalid, CodeInvalid, "aggregate(): beside timezone, a TIMESTAMP could be "+
+	"a local time or UTC; cast it with ::TEXT for local time, ::DATE for a whole local day, or ::TIMESTAMPTZ for UTC")
 
 // standIns replace the values of these parameters in a statement that is only described, where $1 has an arbitrary
 // value. Besides them, only columnParameters matter there.
@@ -46,7 +55,7 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 		}
 		return nil
 	}
-	texts := r.textsOf(value)
+	texts := textsOf(value)
 	switch {
 	case name == "fill" && mapping.IsNullValue(value):
 		to.Add(name, "null")
@@ -60,9 +69,6 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 	return nil
 }
 
-// keywordParameters are the common parameters that would need quotes in SQL, by the names that do not.
-var keywordParameters = map[string]string{"since": "from", "until": "to", "every": "window"}
-
 // unquotedParameter matches a call with one of the API's names that SQL takes only in quotes.
 var unquotedParameter = regexp.MustCompile(
 	`(?is)\baggregate\s*\(.*,\s*(from|to|window|where|limit|(tag|not|match)\.[\w.]+)\s*:?=`)
@@ -72,8 +78,7 @@ func argumentHint(text string) string {
 	if !unquotedParameter.MatchString(text) {
 		return ""
 	}
-	return `; in aggregate(), write since for from, until for to, and every for window, ` +
-		`and put "where", "limit" and "tag.host" in double quotes`
+	return wire.ArgumentHint
 }
 
 // parameterName returns the API's name for an argument. Only the key of a tag is case-sensitive.
@@ -81,20 +86,25 @@ func parameterName(argument string) string {
 	if prefix, key, isTag := strings.Cut(argument, "."); isTag {
 		return foldCase(prefix) + "." + key
 	}
-	return cmp.Or(keywordParameters[foldCase(argument)], foldCase(argument))
+	for parameter, name := range wire.ArgumentNames {
+		if sameName(argument, name) {
+			return parameter
+		}
+	}
+	return foldCase(argument)
 }
 
 // textsOf returns a value, or the elements of a list, as the API spells them. It returns none if there is a NULL.
-func (r *run) textsOf(value mapping.Value) (texts []string) {
+func textsOf(value mapping.Value) (texts []string) {
 	if mapping.IsNullValue(value) {
 		return nil
 	}
 	if typeOfValue(value) != mapping.TypeList {
-		return []string{r.textOf(value)}
+		return []string{textOf(value)}
 	}
 	for i := range mapping.GetListSize(value) {
 		element := mapping.GetListChild(value, i)
-		some := r.textsOf(element)
+		some := textsOf(element)
 		mapping.DestroyValue(&element)
 		if some == nil {
 			return nil
@@ -109,14 +119,14 @@ func typeOfValue(value mapping.Value) mapping.Type {
 }
 
 // textOf returns a single value as the API spells it.
-func (r *run) textOf(value mapping.Value) string {
-	switch kind := typeOfValue(value); {
-	case kind == mapping.TypeTimestampTZ, isZoneless(kind) && !r.instants: // in UTC, like the column time
-		at := mapping.GetTimestamp(value)
+func textOf(value mapping.Value) string {
+	switch typeOfValue(value) {
+	case mapping.TypeTimestampTZ:
+		at := mapping.GetTimestampTZ(value)
 		return time.UnixMicro(mapping.TimestampMembers(&at)).UTC().Format(time.RFC3339Nano)
-	case kind == mapping.TypeDouble: // DuckDB would write 200.0
+	case mapping.TypeDouble: // DuckDB would write 200.0
 		return strconv.FormatFloat(mapping.GetDouble(value), 'f', -1, 64)
-	case kind == mapping.TypeInterval:
+	case mapping.TypeInterval:
 		return cmp.Or(durationText(mapping.GetInterval(value)), mapping.GetVarchar(value))
 	default:
 		return mapping.GetVarchar(value)

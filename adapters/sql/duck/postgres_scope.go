@@ -133,8 +133,8 @@ func (r *resolver) from(item node, s *scope) fields {
 		switch name := foldCase(item.child(keyFunction).text(keyFunctionName)); {
 		case name == "promql":
 			columns = append(metricFields(columnsOf(nil)), unknownFields)
-		case name != aggregateFunction && alias != "" && len(item.list(keyColumnNameAlias)) == 0: // see markTableFunction
-			columns = r.renamed(columns, []any{alias})
+		case name != aggregateFunction && alias != "" && len(item.list(keyColumnNameAlias)) == 0:
+			columns = r.renamed(columns, []any{alias}) // see markTableFunction
 		}
 	}
 	return r.renamed(columns, item.list(keyColumnNameAlias)).asTable(r.original(alias))

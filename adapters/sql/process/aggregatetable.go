@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"regexp"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
@@ -74,18 +73,15 @@ func requestOf(call *wire.AggregateTable) (aggregate.Request, error) {
 	return requests[0].Request, nil
 }
 
-// withArgumentNames returns an error of the parser, whose advice has the API's names, for the author of a statement.
+// withArgumentNames returns an error of the parser with the names that a statement uses.
 func withArgumentNames(e *fault.Error) error {
-	e = e.WithFieldNames(params.FieldNames)
+	e = e.WithFieldNames(params.FieldNames).WithFieldNames(wire.ArgumentNames)
 	message := "aggregate(): " + e.Message()
-	if reservedName.MatchString(e.Message()) {
-		message += " (in SQL, write since for from, until for to, and every for window)"
+	if e.Code() == "unknown_parameter" { // it lists the known ones
+		message += wire.ArgumentHint
 	}
 	return e.WithKindAndMessage(e.Kind(), message)
 }
-
-// reservedName matches the places at which the parser's errors name a parameter that is a keyword of SQL.
-var reservedName = regexp.MustCompile(`\b(from|to|window)[:=,]`)
 
 // windowRows turns the groups of a result into series, reusing the memory of the previous one.
 type windowRows struct {

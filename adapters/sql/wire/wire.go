@@ -133,6 +133,13 @@ type AggregateTable struct {
 	OnlyColumns bool // nothing is computed
 }
 
+// ArgumentNames has the names that aggregate() gives to the common parameters that are keywords of SQL.
+var ArgumentNames = map[string]string{"from": "since", "to": "until", "window": "every"}
+
+// ArgumentHint ends an error about the name of an argument.
+const ArgumentHint = `; in aggregate(), write since for from, until for to, and every for window, ` +
+	`and put "where", "limit" and "tag.host" in double quotes`
+
 // Layout says which columns an AggregateTable has.
 type Layout struct {
 	HasWindows   bool
