@@ -127,6 +127,10 @@ func (c *conn[T]) try(a *attempt[T]) {
 	ctx, cancel := context.WithTimeout(c.ctx, dialMax)
 	defer cancel()
 	open, err := c.open(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		// Callers would take the attempt's deadline for their own, and give up instead of trying another node.
+		err = errors.New(err.Error())
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.attempt = nil

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -66,4 +67,14 @@ func TestLinksAreDownUntilThePathCarriesPadding(t *testing.T) {
 	f("no jumbo frames", 9000, true, false)
 	f("no full Ethernet frames", 1200, true, false)
 	f("a corrected MTU", 1<<20, false, true)
+}
+
+func TestATimeoutOfConnectingIsNotTheCallers(t *testing.T) {
+	c := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: context.DeadlineExceeded}
+	}, cluster.Claims.Level())
+	defer c.Close()
+	if _, err := c.Shards(t.Context()); fault.KindOf(err) != fault.Unavailable {
+		t.Errorf("Shards: %v, want an unavailable node", err)
+	}
 }
