@@ -12,6 +12,9 @@ import (
 // chunkBytesMax bounds what one direction of a connection holds back while its link is frozen.
 const chunkBytesMax = 32 << 10
 
+// packetBytesMax is the most that a narrowed link carries at once.
+const packetBytesMax = 8500
+
 // link is one direction between two nodes.
 type link struct{ from, to string }
 
@@ -29,6 +32,7 @@ type Network struct {
 		frozen    map[link]bool
 		cut       map[link]bool
 		blocked   map[link]bool // by the direction in which connections are opened
+		narrowed  map[link]bool
 		changed   chan struct{} // closed and replaced at each change of the links
 		pipes     map[*pipe]bool
 		received  map[string]int64 // bytes by node
@@ -59,6 +63,7 @@ func newNetwork(identify func(source, target net.Addr) string) *Network {
 	n.mu.frozen, n.mu.cut, n.mu.pipes = map[link]bool{}, map[link]bool{}, map[*pipe]bool{}
 	n.mu.changed, n.mu.received = make(chan struct{}), map[string]int64{}
 	n.mu.blocked = map[link]bool{}
+	n.mu.narrowed = map[link]bool{}
 	n.mu.rates = map[string]int{}
 	return n
 }
@@ -139,7 +144,7 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 	buffer := make([]byte, chunkBytesMax)
 	for {
 		count, err := from.Read(buffer)
-		if !n.passage(p, l) { // a close is held back too
+		if !n.passage(p, l, count) { // a close is held back too
 			return
 		}
 		if count > 0 {
@@ -160,11 +165,11 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 	}
 }
 
-// passage waits until the link lets bytes pass; false: the connection has ended.
-func (n *Network) passage(p *pipe, l link) bool {
+// passage waits until the link lets so many bytes pass; false: the connection has ended.
+func (n *Network) passage(p *pipe, l link, bytes int) bool {
 	for {
 		n.mu.Lock()
-		frozen := n.mu.frozen[l] || n.mu.blocked[link{p.from, p.to}]
+		frozen := n.mu.frozen[l] || n.mu.blocked[link{p.from, p.to}] || (n.mu.narrowed[l] && bytes > packetBytesMax)
 		changed := n.mu.changed
 		n.mu.Unlock()
 		if !frozen {
@@ -207,6 +212,11 @@ func (n *Network) Block(from, to string) {
 	n.change(func() { n.mu.blocked[link{from, to}] = true })
 }
 
+// Narrow acts like a wrong MTU from one node to another: each connection freezes at its first large write.
+func (n *Network) Narrow(from, to string) {
+	n.change(func() { n.mu.narrowed[link{from, to}] = true })
+}
+
 // Cut closes the connections between the nodes and rejects new ones.
 func (n *Network) Cut(a, b string) {
 	n.change(func() { n.mu.cut[link{a, b}] = true })
@@ -223,6 +233,7 @@ func (n *Network) Restore() {
 		clear(n.mu.frozen)
 		clear(n.mu.cut)
 		clear(n.mu.blocked)
+		clear(n.mu.narrowed)
 		clear(n.mu.rates)
 	})
 }
