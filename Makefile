@@ -102,7 +102,7 @@ TEST = $(SUMMARY) $(GO) test -json -vet=off $(LINKER) $(if $(filter-out 1,$(SEED
 PACKAGES = ./tests/cluster ./adapters/storage/duckdb ./bootstrap ./tests/releases \
 	$(patsubst $(MODULE)%,.%,$(shell $(GO) list -find ./...))
 SHORT = $(TEST) -short -parallel 4 -timeout 30m
-OWN_TARGET = ./tests/collector ./tests/differential ./tests/discovery ./tests/faults
+OWN_TARGET = ./tests/collector ./tests/differential ./tests/discovery ./tests/failover ./tests/faults
 
 # make test has five minutes on two cores, so it leaves three things to .ci/run:
 # - In COSTLY, whose tests start nodes or write shard files, all but the golden files and the guarantees' tests, which
@@ -200,6 +200,13 @@ test-latency: # check the strict bounds on failover, and scrape beside a pair of
 	$(TEST) -count=1 -parallel 1 -timeout 45m -v ./tests/cluster -long \
 		-run '^Test(Failures|Kills|RollingRestart|QuorumLoss|Levels)$$'
 	$(TEST) -count=1 -timeout 15m -v ./tests/cluster -pair -run '^TestScrapesWhileNodesFail$$'
+
+.PHONY: test-failover bench-links
+FAILOVER = $(TEST) -count=1 -timeout 30m -v ./tests/failover -binary $(CURDIR)/bin/raftmetrics -release $(CURDIR)/bin/released
+test-failover: build bin/released # count the requests that each failure of a node costs behind the load balancer; needs root and an idle machine
+	$(FAILOVER) -parallel 4
+bench-links: build bin/released # compare with the last release: bulk ingest over slow links, and an idle cluster; needs root
+	$(FAILOVER) -run '^Test(BulkIngestOverSlowLinks|IdleCost)$$' -compare 10m
 
 bin/released: tests/cluster/release tests/build-release.sh
 	tests/build-release.sh $$(cat $<) $@

@@ -75,7 +75,7 @@ func TestPromisesHaveQuickTests(t *testing.T) {
 // TestEachPackageRunsOnce counts the steps of .ci/run that run all tests of a package, apart from the race detector and
 // emulation.
 func TestEachPackageRunsOnce(t *testing.T) {
-	targets := []string{"test-discovery", "test-collector"} // of .ci/long
+	targets := []string{"test-discovery", "test-collector", "test-failover"} // of .ci/long
 	for _, m := range regexp.MustCompile(`(?m)^\tstep .* make (cover|test\S*)$`).FindAllStringSubmatch(
 		read(t, ".ci/run"), -1) {
 		targets = append(targets, m[1])

@@ -85,7 +85,8 @@ func (x *exchange) connect(ring *Keyring, expects cluster.NodeID, purpose Purpos
 	if !expects.IsZero() && node.ID() != expects {
 		return Peer{}, Reject(WrongNode, "node %s responded where %s was expected", node.ID(), expects)
 	}
-	return Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose, process: i.Process, pads: i.Pads}, ring.admit(node)
+	peer := Peer{ClusterID: i.ClusterID, Node: node, Purpose: purpose, process: i.Process, pads: i.Pads}
+	return peer, ring.admit(node)
 }
 
 // accept is the server side of a link's handshake after hello h. admit decides whether to accept the client once it is
