@@ -101,7 +101,7 @@ func (l leaderPort) ChangeArchive(ctx context.Context, c archive.Change) error {
 
 // Silent implements span.Leader. A scan of the archive needs the disk for its cache.
 func (l leaderPort) Silent(id cluster.NodeID) bool {
-	return l.m.heartbeat.Silent(id) || l.m.DiskFailed(id)
+	return l.m.heartbeat.Silent(id) || l.m.IsImpaired(id)
 }
 
 // buildAdministration builds the use cases of operators.

@@ -15,8 +15,8 @@ func (m *member) buildDiskMonitor() {
 	}
 }
 
-// DiskFailed implements route.Disks by the tracker, which is built after the routes that need this.
-func (m *member) DiskFailed(id cluster.NodeID) bool {
+// IsImpaired implements route.Disks by the tracker, which is built after the routes that need this.
+func (m *member) IsImpaired(id cluster.NodeID) bool {
 	return m.owners.DiskState(id) == ownership.DiskFailed || m.owners.IsFlushBlocked(id)
 }
 

@@ -2,6 +2,7 @@ package health_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"go.uber.org/mock/gomock"
@@ -20,13 +21,18 @@ type memtables struct {
 
 func (m memtables) MemtableBytes() int64 { return m.bytes }
 
+func flush(t *testing.T, failures *health.Failures, result error) {
+	t.Helper()
+	keeper := outboundmock.NewMockShardKeeper(gomock.NewController(t))
+	keeper.EXPECT().Flush(gomock.Any(), gomock.Any()).Return(uint64(0), result)
+	_, _ = failures.Flusher(keeper).Flush(t.Context(), 1)
+}
+
 func TestStagesOfFailingFlushes(t *testing.T) {
 	var failures health.Failures
 	f := func(result error, usedMiB, limitMiB int64, want ownership.FlushState, wantOutOfMemory bool) {
 		t.Helper()
-		keeper := outboundmock.NewMockShardKeeper(gomock.NewController(t))
-		keeper.EXPECT().Flush(gomock.Any(), gomock.Any()).Return(uint64(0), result)
-		_, _ = failures.Flusher(keeper).Flush(t.Context(), 1)
+		flush(t, &failures, result)
 		flushes := health.Flushes{
 			Failures: &failures, Storage: memtables{bytes: usedMiB << 20}, MemtableBytesMax: limitMiB << 20,
 		}
@@ -42,4 +48,15 @@ func TestStagesOfFailingFlushes(t *testing.T) {
 	f(readOnly, 1249, 1000, ownership.FlushBlocked, false)
 	f(readOnly, 1250, 1000, ownership.FlushBlocked, true)
 	f(nil, 5000, 1000, ownership.FlushWorking, false) // ordinary backpressure
+}
+
+func TestFullMemtablesNameFailingFlushes(t *testing.T) {
+	var failures health.Failures
+	find := finder(&health.Member{FlushFailures: &failures, Storage: memtables{bytes: 100}, MemtableBytesMax: 100})
+	for result, want := range map[error]string{nil: "send less", errors.New("read-only"): "fix flush_failed"} {
+		flush(t, &failures, result)
+		if got := find("memtable_full"); !strings.Contains(got, want) {
+			t.Errorf("after %v: %q, want %q", result, got, want)
+		}
+	}
 }

@@ -220,7 +220,12 @@ func (m *Member) RetentionBehind() time.Duration {
 }
 
 func (m *Member) findMemtableFull() string {
-	return MemtableFull(m.Storage.MemtableBytes(), m.MemtableBytesMax)
+	problem := MemtableFull(m.Storage.MemtableBytes(), m.MemtableBytesMax)
+	if problem != "" && m.FlushFailures.exist() {
+		return "recent samples take all of their " + size(m.MemtableBytesMax) + " of memory, because flushes fail; " +
+			"writes need a quorum of other nodes; fix flush_failed, and do not stop other nodes meanwhile"
+	}
+	return problem
 }
 
 // findSeriesLimit looks for the metric and the shard with most series.

@@ -20,9 +20,9 @@ const avoidFor = 2 * time.Second
 
 // Disks shows which nodes have a failed or slow disk.
 type Disks interface {
-	// DiskFailed reports, without blocking, whether the node's disk has stalled or is much slower than the others,
+	// IsImpaired reports, without blocking, whether the node's disk has stalled or is much slower than the others,
 	// or whether its memory is full of samples that it cannot flush. Its replicas may then be far behind.
-	DiskFailed(node cluster.NodeID) bool
+	IsImpaired(node cluster.NodeID) bool
 	// NeedsSlowDisk reports, without blocking, whether a node has a slow disk and no others can take over.
 	NeedsSlowDisk() bool
 }
@@ -73,7 +73,7 @@ func (m *Map) holders(id shard.ID) []cluster.NodeID {
 func (m *Map) penalty(node cluster.NodeID) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mu.avoid[node] > m.clock.Monotonic() || m.disks.DiskFailed(node) {
+	if m.mu.avoid[node] > m.clock.Monotonic() || m.disks.IsImpaired(node) {
 		return 1
 	}
 	return 0

@@ -86,7 +86,7 @@ func (w *fakeCluster) router(t *testing.T) (*route.Proposer, *route.Querier) {
 	return route.NewProposer(m, w), route.NewQuerier(m, w, w, w)
 }
 
-func (w *fakeCluster) DiskFailed(node cluster.NodeID) bool { return node.String() == w.failedDisk }
+func (w *fakeCluster) IsImpaired(node cluster.NodeID) bool { return node.String() == w.failedDisk }
 
 func (w *fakeCluster) NeedsSlowDisk() bool { return w.slowDisk }
 

@@ -108,7 +108,7 @@ func (q *Querier) canServeAll(read consistency.Read) bool {
 			return false
 		}
 	}
-	return len(read.Shards) == 0 || !q.where.disks.DiskFailed(q.where.self)
+	return len(read.Shards) == 0 || !q.where.disks.IsImpaired(q.where.self)
 }
 
 // canServe reports whether the local replica of the shard can serve a read: it has applied entries, and knows a leader
