@@ -151,12 +151,14 @@ func (c *traffic) startBalancer() {
 
 // reloadBalancer returns once HAProxy uses another configuration.
 func (c *traffic) reloadBalancer(config string) {
-	loads := func() int { return strings.Count(c.haproxy.Log(), "Loading success") }
-	before := loads()
+	before := len(c.haproxy.Log())
 	c.configureBalancer(config)
-	c.check(c.haproxy.Signal(syscall.SIGUSR2))
 	c.eventually(func(context.Context) error {
-		if loads() == before {
+		_, since, hasBegun := strings.Cut(c.haproxy.Log()[before:], "Reloading HAProxy")
+		if !hasBegun { // It ignores the signal while it is starting.
+			c.check(c.haproxy.Signal(syscall.SIGUSR2))
+		}
+		if !strings.Contains(since, "Loading success") {
 			return errors.New("HAProxy has not reloaded")
 		}
 		return nil

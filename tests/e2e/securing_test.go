@@ -3,7 +3,10 @@ package e2e
 import (
 	"net"
 	"net/http"
+	"testing"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // enableTLS begins without TLS. Clients keep sending plain HTTP to the load balancer until the last step.
@@ -63,8 +66,19 @@ func removeCompromised(p *production) {
 		}
 	}
 	p.run("for host in $hosts; do ssh root@$host grep -v " + secret + " /etc/raftmetrics/cluster-secret; done")
+	p.run("if grep " + operator + " tokens; then false; fi")
 	before := len(p.service(1).Log())
 	p.run("start_nodes 10.0.0.3")
 	awaitText(p.t, "rejected a node's connection", func() string { return p.service(1).Log()[before:] })
 	p.service(3).Kill()
+}
+
+// TestRevocationWithoutTokensFile has machines with only the admin token, as the package installs them.
+func TestRevocationWithoutTokensFile(t *testing.T) {
+	tool.NeedLinux(t, "the stand-ins for machines")
+	t.Parallel()
+	w := newWorkstation(t, "")
+	w.run("source machines.sh; for host in 10.0.0.1 10.0.0.2; do ssh root@$host mkdir -p /etc/raftmetrics; done")
+	w.typeStep(stepsOf(section(t, membershipGuide, "Removing a compromised machine"))[0])
+	w.run("for host in $hosts; do ssh root@$host cat /etc/raftmetrics/token | cmp - token; done")
 }
