@@ -27,6 +27,7 @@ type refreshTrial struct {
 	browsers []*node.Client // by system
 	rows     []string
 	measured map[string][][]float64 // by row and system
+	wrong    error                  // the panels that differed; the run goes on, and then fails
 }
 
 // measureRefreshes prints a table each for one node, three nodes, and a node in a small container.
@@ -55,7 +56,7 @@ func measureRefreshes(ctx context.Context, o options, folder string, out io.Writ
 		err := t.measure(ctx)
 		t.printRatios(out)
 		//nolint:contextcheck // What was started ends in any case.
-		if err := errors.Join(err, t.stop(), os.RemoveAll(t.folder)); err != nil {
+		if err := errors.Join(err, t.wrong, t.stop(), os.RemoveAll(t.folder)); err != nil {
 			return fmt.Errorf("%s: %w", part, err)
 		}
 	}
@@ -116,11 +117,14 @@ func (t *refreshTrial) advance(ctx context.Context, by time.Duration) error {
 	queues := produce(ctx, source{t.incoming.Next, math.Inf(1)}, len(t.systems))
 	return onAll(t.systems, func(i int, s *system) error {
 		_, err := consume(ctx, s, queues[i], 1)
+		if err == nil && s.peer { // It would show the samples seconds later, and that work could count for a query.
+			_, err = s.get(ctx, "/internal/force_flush")
+		}
 		return err
 	})
 }
 
-// flushNodes stands for the nodes' hourly flush. VictoriaMetrics flushes every few seconds by itself.
+// flushNodes stands for the nodes' hourly flush. VictoriaMetrics is flushed with each advance.
 func (t *refreshTrial) flushNodes(ctx context.Context) error {
 	return onAll(t.systems, func(_ int, s *system) error {
 		if s.peer {

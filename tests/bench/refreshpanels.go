@@ -89,6 +89,9 @@ func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary var
 		var first []month.Result
 		for i, s := range t.systems {
 			got, cpu, err := t.loadPanels(ctx, i, d.Requests(t.incoming.End()), vary)
+			if err != nil {
+				return fmt.Errorf("%s of %s: %w", d.Name, s.name, err)
+			}
 			if i == 0 {
 				first = got
 			}
@@ -96,8 +99,8 @@ func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary var
 			if s.peer {
 				tolerance = d.OfPeer
 			}
-			if err := errors.Join(err, comparePanels(got, first, tolerance)); err != nil {
-				return fmt.Errorf("%s of %s: %w", d.Name, s.name, err)
+			if err := comparePanels(got, first, tolerance); err != nil {
+				t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kind, s.name, err))
 			}
 			t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
 		}

@@ -30,14 +30,14 @@ type Dashboard struct {
 	Name       string
 	span, step time.Duration // without a step, the panels show single values
 	panels     []string
-	// OfPeer is how far VictoriaMetrics may differ. That is most for rates of few samples.
+	// OfPeer is how far VictoriaMetrics may differ. Its rates of few samples differ most, and so does their topk.
 	OfPeer Tolerance
 }
 
 // Dashboards have the steps that the console chooses for their ranges (windowOf in its query/windows.js), unless
 // their name has a step.
 var Dashboards = []Dashboard{
-	{"1 hour", time.Hour, scrapeInterval, overview, Rough},
+	{"1 hour", time.Hour, scrapeInterval, overview, Tolerance{Relative: 1, Outliers: 0.5}},
 	{"7 days", 7 * day, 30 * time.Minute, overview, Similar},
 	{"30 days", Span, 2 * time.Hour, overview, Similar},
 	{"30 days by 30 minutes", Span, 30 * time.Minute, overview, Similar},
