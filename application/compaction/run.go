@@ -249,6 +249,10 @@ func (r *run) finished(done result) {
 	if !again {
 		r.settle(done)
 	}
+	if p.failures > 0 && r.compactions.of(done.id).failures > 0 {
+		// This flush may have done the repair at which compaction failed. Only another attempt ends that report.
+		r.compactions.enqueue(done.id)
+	}
 	p.failures, p.retryAfter, p.broken = 0, 0, false
 	p.durable = max(p.durable, done.durable)
 	if done.durable > 0 {

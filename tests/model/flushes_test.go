@@ -28,7 +28,7 @@ func (w *world) failFlushes() error {
 	}
 	f := w.strike(n, failShardFiles)
 	w.record(f)
-	return inOrder(w.writeBallast, func() error { return w.endure(f) })
+	return inOrder(w.writeBallast, w.writeBallast, func() error { return w.endure(f) })
 }
 
 func failShardFiles(_ *world, n *fleet.Node) fault {
@@ -36,12 +36,12 @@ func failShardFiles(_ *world, n *fleet.Node) fault {
 	return fault{full: true, problems: []string{"flush_failed"}, end: func() { n.Disk.SetFailingShards(false) }}
 }
 
-// writeBallast writes more than 1 MiB of samples to a metric that the model does not read.
+// writeBallast writes more than half a MiB of samples to a metric that the model does not read.
 func (w *world) writeBallast() error {
 	var lines strings.Builder
 	now := w.now().UnixMicro()
 	for i := range int64(80_000) {
-		fmt.Fprintf(&lines, "ballast,n=%d a=%v,b=%v %d\n", i%10, w.rand.Float64(), w.rand.Float64(), now+i)
+		fmt.Fprintf(&lines, "ballast,n=%d value=%v %d\n", i%10, w.rand.Float64(), now+i)
 	}
 	return w.change(local, call(http.MethodPost, "/write?precision=u", lines.String()))
 }
