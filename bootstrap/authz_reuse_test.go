@@ -21,8 +21,9 @@ carol read{team=~"c.*"} token-of-carol
 	end := time.Now().Truncate(time.Hour)
 	var lines strings.Builder
 	for _, team := range []string{"alpha", "bravo", "carol"} {
-		for h := range time.Duration(hours) {
-			fmt.Fprintf(&lines, "shared,team=%s load=%d %d\n", team, sums[team], end.Add(-h*time.Hour).UnixNano())
+		for h := range hours {
+			at := end.Add(-time.Duration(h) * time.Hour)
+			fmt.Fprintf(&lines, "shared,team=%s load=%d %d\n", team, sums[team], at.UnixNano())
 		}
 	}
 	points := map[string]int{

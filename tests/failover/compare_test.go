@@ -57,7 +57,8 @@ func TestBulkIngestOverSlowLinks(t *testing.T) {
 	defer writers.Wait()
 	defer cancel()
 	for _, r := range runs {
-		r.begin(ctx, &writers)
+		r.begin()
+		r.startWriters(ctx, &writers)
 	}
 	for fleet.Pause(ctx, 2*time.Second) == nil {
 		for _, r := range runs {
@@ -90,7 +91,7 @@ func (r *bulkRun) prepare() {
 	r.machines[0].fill(bulkSamples) // waits for new leaders
 }
 
-func (r *bulkRun) begin(ctx context.Context, writers *sync.WaitGroup) {
+func (r *bulkRun) begin() {
 	for _, m := range r.machines {
 		throttle("4mbit")(m)
 	}
@@ -98,6 +99,11 @@ func (r *bulkRun) begin(ctx context.Context, writers *sync.WaitGroup) {
 	r.termsBefore = r.machines[0].total(terms)
 	for _, m := range r.machines[:2] {
 		r.streamsBefore += m.total(streamsOpened)
+	}
+}
+
+func (r *bulkRun) startWriters(ctx context.Context, writers *sync.WaitGroup) {
+	for _, m := range r.machines[:2] {
 		writers.Go(func() {
 			for fleet.Pause(ctx, 10*time.Millisecond) == nil {
 				if err := m.writeBulk(ctx); err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -131,11 +132,12 @@ func (m *machine) checkWithdrawn(age time.Duration) {
 }
 
 func (m *machine) awaitProblem(text string) {
-	m.site.await(func(context.Context) error {
-		if health := m.get("/health"); !strings.Contains(health, text) {
-			return fmt.Errorf("%s does not report %q: %s", m.name, text, health)
+	m.site.await(func(ctx context.Context) error {
+		health, err := m.client.Do(ctx, http.MethodGet, "/health", "")
+		if err == nil && !strings.Contains(health.Body, text) {
+			return fmt.Errorf("%s does not report %q: %s", m.name, text, health.Body)
 		}
-		return nil
+		return err
 	})
 }
 

@@ -97,7 +97,7 @@ func (d *Decoder) tagValue(s *scanner, field string) (text string, problem, err 
 	}
 	start := s.pos
 	if s.skipValue(0) != nil { // such as NaN; the end of the tags is known, so the next sample can be read
-		return "", fault.Field(field, "is not a JSON value", tagForm), nil //nolint:nilerr // it is the problem
+		return "", fault.Field(field, "is not a JSON value", tagForm), nil
 	}
 	text, problem = TagLiteral(field, s.data[start:s.pos])
 	return text, problem, nil
