@@ -38,6 +38,11 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 	month := find(`median; worst\*\* \| \*\*#; #`)
 	f("a-month-of-data", fmt.Sprintf("median %#.2g worst %#.2g", month[0], month[1]),
 		find(`The month's queries peak at # / # MiB`))
+
+	const dashboard, pair = `\| (?:1 hour|7 days|30.day)[^|]*\| `, `[\d.]+ / [\d.]+ \| `
+	f("new-and-refreshed-dashboards", ratioRange(find(dashboard+`# / #`)), find(`# / # MiB during the new queries`))
+	f("new-and-refreshed-dashboards", ratioRange(find(dashboard+pair+pair+`# / #`)),
+		find(`# / # MiB during the refreshes`))
 }
 
 // findFigures returns the numbers of all matches of a pattern, in which # stands for a number.
