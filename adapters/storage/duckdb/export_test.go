@@ -193,6 +193,19 @@ func (s *Store) HoldHead(ctx context.Context, during func()) error {
 	})
 }
 
+// CanWrite reports whether a flush or a compaction of a shard could begin now.
+func (s *Store) CanWrite(id shard.ID) bool {
+	r, err := s.replica(id)
+	if err != nil {
+		return false
+	}
+	w, ok := r.head.TryLock()
+	if ok {
+		w.Unlock()
+	}
+	return ok
+}
+
 // WatchBesideCommits begins a read that does not wait for a running commit, and returns the check at its end.
 func (s *Store) WatchBesideCommits(id shard.ID) (isUnchanged func() bool, err error) {
 	r, err := s.replica(id)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -159,6 +160,35 @@ func TestCrashImagesOfInstall(t *testing.T) {
 				t.Errorf("%d files are left, want 2", len(left))
 			}
 		})
+	}
+}
+
+// TestNothingIsWrittenDuringInstall looks at the moment between the switch to the new file and the removal of all
+// others, which would include the result of a rewrite.
+func TestNothingIsWrittenDuringInstall(t *testing.T) {
+	t.Parallel()
+	var installing atomic.Pointer[duckdb.Store]
+	var isChecked atomic.Bool
+	check := func(statement string) string {
+		if s := installing.Load(); s != nil && statement == "DETACH DATABASE IF EXISTS s0_1" {
+			isChecked.Store(true)
+			if s.CanWrite(0) {
+				t.Error("the new file can be rewritten before the others are removed")
+			}
+		}
+		return ""
+	}
+	from, to := start(t, newNode(t, duckdb.Options{})), start(t, newNode(t, duckdb.Options{}.WithFault(check)))
+	open(t, from, 0)
+	open(t, to, 0)
+	fill(t, from, 0, 5, 300, 9)
+	manifest, _, err := move(t.Context(), from, to, 0)
+	must(t, err)
+	installing.Store(to)
+	_, err = to.InstallSnapshot(t.Context(), 0, manifest)
+	must(t, err)
+	if !isChecked.Load() || !to.CanWrite(0) {
+		t.Errorf("old file detached: %v, new file writable: %v; want both", isChecked.Load(), to.CanWrite(0))
 	}
 }
 

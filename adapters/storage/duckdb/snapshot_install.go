@@ -105,6 +105,12 @@ func (s *Store) install(
 	if err != nil {
 		return none, err
 	}
+	// FinishInstall would also remove the files of a flush or a rewrite of the new replica, so those wait.
+	next, err := r.head.Lock()
+	if err != nil {
+		return none, errors.Join(err, s.detachFile(r))
+	}
+	defer next.Unlock()
 	if err := w.Supersede(received.Generation); err != nil {
 		return none, errors.Join(err, s.detachFile(r))
 	}
