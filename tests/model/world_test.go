@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
@@ -74,7 +75,7 @@ func newWorld(t *testing.T, s script, total *tally) *world {
 	}
 	w.options = []string{"DUCKDB_THREADS=1", "QUERY_TIMEOUT=50s", "CLOCK_OFFSET_FILE=" + w.writeFile("clock", "0s")}
 	w.options = append(w.options, "POSTGRES_PORT=0", fmt.Sprint("SERIES_PER_METRIC_MAX=", seriesPerMetricMax))
-	w.options = append(w.options, "TOKENS_FILE="+w.writeTokens())
+	w.options = append(w.options, "AUTH_TOKEN="+node.Token, "TOKENS_FILE="+w.writeTokens())
 	for name, value := range w.store.Env() {
 		w.options = append(w.options, name+"="+value)
 	}
