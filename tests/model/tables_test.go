@@ -67,6 +67,7 @@ var operations = []row{
 	{name: "retention", weight: 1, do: (*world).setRetention},
 	{name: "retention-undo", weight: 0.3, do: (*world).undoRetention},
 	{name: "days-pass", weight: 1, do: (*world).passDays},
+	{name: "series-end", weight: 0.5, do: (*world).endSeries},
 	{name: "flush", weight: 1, do: (*world).flush},
 	{name: "dashboard-import", weight: 0.5, do: (*world).importDashboard},
 
