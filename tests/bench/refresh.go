@@ -25,6 +25,7 @@ type refreshTrial struct {
 	name     string
 	incoming *month.Load
 	browsers []*node.Client // by system
+	turn     int            // counts the loads of all dashboards
 	rows     []string
 	measured map[string][][]float64 // by row and system
 	wrong    error                  // the panels that differed; the run goes on, and then fails

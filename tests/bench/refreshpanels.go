@@ -83,26 +83,29 @@ func (t *refreshTrial) refresh(ctx context.Context) error {
 	return nil
 }
 
-// loadDashboards measures each dashboard on each system, and compares their results.
+// loadDashboards measures each dashboard on each system, and compares their results. The systems take turns to begin,
+// because the first one may still be busy with the last write.
 func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary variation) error {
+	t.turn++
 	for _, d := range month.Dashboards {
-		var first []month.Result
-		for i, s := range t.systems {
+		results := make([][]month.Result, len(t.systems))
+		for k := range t.systems {
+			i := (t.turn + k) % len(t.systems)
 			got, cpu, err := t.loadPanels(ctx, i, d.Requests(t.incoming.End()), vary)
 			if err != nil {
-				return fmt.Errorf("%s of %s: %w", d.Name, s.name, err)
+				return fmt.Errorf("%s of %s: %w", d.Name, t.systems[i].name, err)
 			}
-			if i == 0 {
-				first = got
-			}
+			results[i] = got
+			t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
+		}
+		for i, s := range t.systems {
 			tolerance := month.Exact
 			if s.peer {
 				tolerance = d.OfPeer
 			}
-			if err := comparePanels(got, first, tolerance); err != nil {
+			if err := comparePanels(results[i], results[0], tolerance); err != nil {
 				t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kind, s.name, err))
 			}
-			t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
 		}
 	}
 	return nil
