@@ -187,6 +187,34 @@ func TestReuseNeedsTheSameMemory(t *testing.T) {
 	}
 }
 
+// TestTooLongSeriesIsRejectedEveryTime repeats queries that have the memory for their results, but not for one series.
+func TestTooLongSeriesIsRejectedEveryTime(t *testing.T) {
+	t.Parallel()
+	p, _ := newMonth(t, duckdb.Options{})
+	dense := outbound.Columns{Keys: []string{`m0{a="dense"}`}}
+	for at := int64(0); at < monthHours*hour; at += hour / 600 {
+		dense.Series = append(dense.Series, 0)
+		dense.Timestamps = append(dense.Timestamps, at)
+		dense.Values = append(dense.Values, 1)
+	}
+	p.append(dense)
+	p.flush()
+	for _, q := range []rangefunc.Query{
+		panelAt(t, monthHours*hour, monthHours), monthAt(t, rangefunc.Increase, monthHours*hour),
+	} {
+		for run := range 4 {
+			budget := outbound.NewLimitedMemoryScope(budgetFunc(func(int64) error { return nil }), 1<<20)
+			_, err := p.duck.Pushdown(t.Context(), []shard.ID{0}, q.WithMemoryBudget(budget))
+			if !errors.Is(err, outbound.ErrMemoryScope) {
+				t.Errorf("%d steps, run %d: %v, want a rejection", q.Steps(), run, err)
+			}
+		}
+		if share := p.shareRead(q); share < 0.9 {
+			t.Errorf("%d steps: only %.3f of the samples were read after the rejections", q.Steps(), share)
+		}
+	}
+}
+
 // TestOvertakenQueryKeepsItsView has a late sample flushed, and the same query cached, after a query has taken its
 // view. The memory of the evicted series is charged at that moment.
 func TestOvertakenQueryKeepsItsView(t *testing.T) {

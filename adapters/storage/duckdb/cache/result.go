@@ -24,7 +24,7 @@ const (
 	// All results of repeated queries together take at most 1/resultsDivisor of the cache.
 	resultsDivisor = 4
 	// Those of other queries are on trial. They take only free memory, at most 1/trialDivisor, and are evicted first.
-	trialDivisor = 64
+	trialDivisor = 32
 	// missedMax bounds the queries that the cache remembers without having their results.
 	missedMax = 1 << 15
 )

@@ -26,7 +26,7 @@ func TestOnlyRepeatedQueriesEvictChunks(t *testing.T) {
 	for day := range days {
 		cache.Put(c, cache.Key{Day: day}, block, is(cache.Version{}))
 		request(c, cache.Key{Query: strconv.FormatInt(day, 10)})
-		if bytes := c.Stats().Bytes; bytes > min(limit, (day+1)*block.Bytes()+limit/64) {
+		if bytes := c.Stats().Bytes; bytes > min(limit, (day+1)*block.Bytes()+limit/32) {
 			t.Fatalf("%d bytes with %d blocks of %d", bytes, day+1, block.Bytes())
 		}
 	}
