@@ -219,6 +219,8 @@ func (c *factory) completeFromServer(
 			words, err = list(ctx, s, prefix)
 			return err
 		})
+		// The shell prints the words, and takes a tab or a line feed for the end of one.
+		words = slices.DeleteFunc(words, func(word string) bool { return show.Plain(word) != word })
 		return cli.CompleteValues(words...)(cmd, args, prefix)
 	}
 }

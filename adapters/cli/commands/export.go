@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"io"
 	"net/http"
@@ -85,7 +84,7 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	var samples io.Writer = out
 	if o.spreadsheet {
 		if format != formatCSV {
-			return fault.Field("--spreadsheet", "is given without -o csv", "both")
+			return errSpreadsheetWithoutCSV
 		}
 		sheet := newSheet(out)
 		defer func() { err = errors.Join(err, sheet.close()) }()
@@ -203,42 +202,3 @@ func (s *session) copySamples(
 	}
 	return err
 }
-
-// sheet rewrites CSV so that a spreadsheet does not interpret tags as formulas.
-type sheet struct {
-	*io.PipeWriter
-	done chan error
-}
-
-func newSheet(out io.Writer) *sheet {
-	from, to := io.Pipe()
-	s := &sheet{to, make(chan error, 1)}
-	go func() { // ends at close
-		err := copySheet(csv.NewReader(from), csv.NewWriter(out))
-		s.done <- errors.Join(err, from.CloseWithError(err))
-	}()
-	return s
-}
-
-func copySheet(from *csv.Reader, to *csv.Writer) error {
-	const tags = 2 // index of the first tag, after time and value
-	for {
-		row, err := from.Read()
-		if errors.Is(err, io.EOF) {
-			to.Flush()
-			return to.Error()
-		}
-		if err != nil {
-			return err
-		}
-		for i := tags; i < len(row); i++ {
-			row[i] = show.SpreadsheetCell(row[i])
-		}
-		if err := to.Write(row); err != nil {
-			return err
-		}
-	}
-}
-
-// close flushes the remaining rows.
-func (s *sheet) close() error { return errors.Join(s.PipeWriter.Close(), <-s.done) }

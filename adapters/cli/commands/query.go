@@ -172,7 +172,7 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 		return err
 	}
 	if o.spreadsheet && form != formatCSV {
-		return fault.Field("--spreadsheet", "is given without -o csv", "both")
+		return errSpreadsheetWithoutCSV
 	}
 	query, err := s.filter()
 	if err != nil {

@@ -19,7 +19,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
+type sqlOptions struct {
+	spreadsheet bool
+}
+
 func (c *factory) sql() *cobra.Command {
+	o := &sqlOptions{}
 	cmd := &cobra.Command{
 		Use: "sql STATEMENT", Short: "run a SELECT statement, in which every metric is a table",
 		Long: "Tables have the columns time and value, and one for each tag. - reads the statement from " +
@@ -28,13 +33,17 @@ func (c *factory) sql() *cobra.Command {
 	c.addOutputFlag(cmd,
 		"output `format`: table, json, csv, parquet or arrow; default: table in a terminal, json elsewhere",
 		formatTable, formatJSON, formatCSV, formatParquet, formatArrow)
-	return c.clientCommand(cmd, runSQL)
+	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
+		"with -o csv: prefix strings such as =1+1 with ', because spreadsheets run them as formulas")
+	return c.clientCommand(cmd, o.run)
 }
 
-func runSQL(ctx context.Context, s *session) error {
+func (o *sqlOptions) run(ctx context.Context, s *session) error {
 	form := s.flags.output
 	binary := form == formatParquet || form == formatArrow
 	switch {
+	case o.spreadsheet && form != formatCSV:
+		return errSpreadsheetWithoutCSV
 	case binary && cli.IsTerminal(s.stdout):
 		return fault.Field("--output", "is "+form+" in a terminal", "a file: raftmetrics sql … -o "+form+" > FILE")
 	case !binary:
@@ -51,6 +60,9 @@ func runSQL(ctx context.Context, s *session) error {
 		}
 	}
 	use := s.printRaw
+	if o.spreadsheet {
+		use = s.printSheet
+	}
 	query := url.Values{"format": {form}}
 	if form == formatTable {
 		query.Set("format", formatCSV)
