@@ -95,11 +95,13 @@ func (d *Decoder) tagValue(s *scanner, field string) (text string, problem, err 
 	if s.peek() == '"' {
 		return d.tagString(s, field)
 	}
-	start := s.pos
-	if s.skipValue(0) != nil { // such as NaN; the end of the tags is known, so the next sample can be read
+	// A syntax error counts the lines before it, so this scanner must not have the preceding samples.
+	literal := scanner{data: s.data[s.pos:]}
+	if literal.skipValue(0) != nil { // such as NaN; the end of the tags is known, so the next sample can be read
 		return "", fault.Field(field, "is not a JSON value", tagForm), nil
 	}
-	text, problem = TagLiteral(field, s.data[start:s.pos])
+	s.pos += literal.pos
+	text, problem = TagLiteral(field, literal.data[:literal.pos])
 	return text, problem, nil
 }
 
