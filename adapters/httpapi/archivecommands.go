@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -102,7 +101,7 @@ func archiveCommandOf(p params.Params) (c inbound.ArchiveCommand, err error) {
 	}
 	keep, given := p.Get("keep")
 	if c.Keep = inbound.ArchiveSide(keep); given && c.Keep != inbound.ClusterSide && c.Keep != inbound.StoreSide {
-		return c, fault.Field("keep", "is "+strconv.Quote(keep), "cluster or store")
+		return c, fault.Field("keep", "is "+fault.Quote(keep), "cluster or store")
 	}
 	c.DryRun, err = p.Bool("dry_run")
 	return c, err

@@ -98,7 +98,7 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 	}
 	approx, _ := p.Get("approx")
 	if approx != "" && approx != "0" && approx != "1" {
-		return fault.Field("approx", "is "+strconv.Quote(approx), "1 or 0; quantiles are exact with both")
+		return fault.Field("approx", "is "+fault.Quote(approx), "1 or 0; quantiles are exact with both")
 	}
 	ctx, end, err := s.beginRead(x, r, p, requests[0].Requirement)
 	if err != nil {

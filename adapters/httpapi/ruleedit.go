@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -100,7 +99,7 @@ func ruleDuration(field, text string) (time.Duration, error) {
 	}
 	d, err := model.ParseDuration(text)
 	if err != nil {
-		return 0, fault.Field(field, "is "+strconv.Quote(text), "a duration such as 30s, 5m or 1h30m")
+		return 0, fault.Field(field, "is "+fault.Quote(text), "a duration such as 30s, 5m or 1h30m")
 	}
 	return time.Duration(d), nil
 }

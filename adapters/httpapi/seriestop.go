@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/cardinality"
@@ -40,7 +39,7 @@ func (s *Server) getSeriesTop(x *response.Exchange, r *http.Request, _ map[strin
 	}
 	ranking, known := rankings[by]
 	if !known {
-		return fault.Field("by", "is "+strconv.Quote(by), "metric, tag or value")
+		return fault.Field("by", "is "+fault.Quote(by), "metric, tag or value")
 	}
 	spec, err := rankingSpec(p, ranking.kind)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -96,7 +95,7 @@ func (a *Admin) checkRules(ctx context.Context, rules, exempt []metric.Retention
 
 // checkUnmatched returns an error if a pattern that matches none of all metrics was meant as something else.
 func (a *Admin) checkUnmatched(ctx context.Context, field, pattern string, all []string) error {
-	problem := "is " + strconv.Quote(pattern) + ", which matches no metric: it is not read as a "
+	problem := "is " + fault.Quote(pattern) + ", which matches no metric: it is not read as a "
 	if part, err := a.config.Selectors.ParseSelector(pattern); err == nil {
 		selected, err := a.metrics(ctx, part)
 		if err != nil {
@@ -114,7 +113,7 @@ func (a *Admin) checkUnmatched(ctx context.Context, field, pattern string, all [
 	form := oneRuleEach(meant)
 	wildcards := metric.RetentionRule{Pattern: asWildcards(pattern)}
 	if slices.Equal(meant, filter(all, wildcards.Matches)) {
-		form = "the pattern " + strconv.Quote(wildcards.Pattern) + ", in which * is any string and ? one character"
+		form = "the pattern " + fault.Quote(wildcards.Pattern) + ", in which * is any string and ? one character"
 	}
 	return fault.Field(field, problem+"regular expression", form)
 }

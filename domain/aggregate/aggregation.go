@@ -155,7 +155,7 @@ func ParseAggregation(text string) (Aggregation, error) {
 	if f, ok := parseQuantile(text); ok {
 		return f, nil
 	}
-	return 0, fault.Field(FieldAggregations, "unknown aggregation "+strconv.Quote(text), aggregationForm)
+	return 0, fault.Field(FieldAggregations, "unknown aggregation "+fault.Quote(text), aggregationForm)
 }
 
 // parseQuantile parses p followed by a percentage above 0 and below 100 with at most two decimals.
@@ -174,13 +174,13 @@ func parseQuantile(text string) (Aggregation, bool) {
 
 // ParseAggregations parses a comma-separated list such as "avg,max". Each aggregation may occur once.
 func ParseAggregations(text string) ([]Aggregation, error) {
-	parts := strings.Split(text, ",")
-	if len(parts) > AggregationsMax {
-		return nil, fault.Field(FieldAggregations, "names "+strconv.Itoa(len(parts))+" aggregations",
+	count := strings.Count(text, ",") + 1
+	if count > AggregationsMax {
+		return nil, fault.Field(FieldAggregations, "names "+strconv.Itoa(count)+" aggregations",
 			"at most "+strconv.Itoa(AggregationsMax))
 	}
-	aggregations := make([]Aggregation, 0, len(parts))
-	for _, part := range parts {
+	aggregations := make([]Aggregation, 0, count)
+	for part := range strings.SplitSeq(text, ",") {
 		f, err := ParseAggregation(strings.TrimSpace(part))
 		if err != nil {
 			return nil, err

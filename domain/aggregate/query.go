@@ -65,20 +65,19 @@ func NewQuery(spec QuerySpec) (Query, error) {
 	if spec.Range == (calendar.TimeRange{}) {
 		spec.Range = calendar.AllTime()
 	}
+	if err := checkGroupByCount(len(spec.GroupBy)); err != nil {
+		return Query{}, err
+	}
 	seen := make(map[string]bool, len(spec.GroupBy))
 	for _, key := range spec.GroupBy {
 		if _, err := metric.NewTags([]metric.Tag{{Key: key, Value: "-"}}); err != nil {
-			return Query{}, fault.Field(FieldGroupBy, "has the bad tag key "+strconv.Quote(key),
+			return Query{}, fault.Field(FieldGroupBy, "has the bad tag key "+fault.Quote(key),
 				"a comma list of tag keys")
 		}
 		if seen[key] {
 			return Query{}, fault.Field(FieldGroupBy, "names "+key+" twice", "each tag key once")
 		}
 		seen[key] = true
-	}
-	if len(spec.GroupBy) > metric.TagsMax {
-		return Query{}, fault.Field(FieldGroupBy, "names "+strconv.Itoa(len(spec.GroupBy))+" keys",
-			"at most "+strconv.Itoa(metric.TagsMax))
 	}
 	if !spec.Detail.isValid() || !spec.Hold.isValid() || (spec.Detail&DetailNarrow != 0) == spec.Narrowing.IsZero() {
 		return Query{}, fault.Field(fieldDetail, "is unknown or does not go with narrowing",
@@ -98,6 +97,24 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		}
 	}
 	return q, nil
+}
+
+// ParseGroupBy splits a comma-separated list of tag keys, which NewQuery checks.
+func ParseGroupBy(text string) (keys []string, err error) {
+	if err := checkGroupByCount(strings.Count(text, ",") + 1); err != nil {
+		return nil, err
+	}
+	for key := range strings.SplitSeq(text, ",") {
+		keys = append(keys, strings.TrimSpace(key))
+	}
+	return keys, nil
+}
+
+func checkGroupByCount(keys int) error {
+	if keys > metric.TagsMax {
+		return fault.Field(FieldGroupBy, "names "+strconv.Itoa(keys)+" keys", "at most "+strconv.Itoa(metric.TagsMax))
+	}
+	return nil
 }
 
 const fieldDetail = "detail"

@@ -1,8 +1,6 @@
 package aggregate
 
 import (
-	"strconv"
-
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -27,7 +25,7 @@ func ParseFill(text string) (Fill, error) {
 	case "previous":
 		return FillPrevious, nil
 	}
-	return FillNone, fault.Field("fill", "is "+strconv.Quote(text), "null, 0 or previous")
+	return FillNone, fault.Field("fill", "is "+fault.Quote(text), "null, 0 or previous")
 }
 
 // Value is the result of one aggregation. It is Null if there were no samples.

@@ -60,7 +60,7 @@ func errWhere(problem string) error {
 func ParseWhere(text string) (Where, error) {
 	rest, ok := strings.CutPrefix(strings.TrimSpace(text), "value")
 	if !ok {
-		return Where{}, errWhere("is " + strconv.Quote(text))
+		return Where{}, errWhere("is " + fault.Quote(text))
 	}
 	rest = strings.TrimSpace(rest)
 	for _, t := range operators {
@@ -74,7 +74,7 @@ func ParseWhere(text string) (Where, error) {
 		}
 		return NewWhere(t.op, value)
 	}
-	return Where{}, errWhere("is " + strconv.Quote(text))
+	return Where{}, errWhere("is " + fault.Quote(text))
 }
 
 // IsZero reports whether every sample passes.

@@ -3,7 +3,6 @@ package archive
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
@@ -42,7 +41,7 @@ func (s Settings) Check() error {
 func ParseAge(field, text string) (time.Duration, error) {
 	age, err := metric.ParseRetention(field, text)
 	if err != nil || age == 0 {
-		return 0, fault.Field(field, "is "+strconv.Quote(text),
+		return 0, fault.Field(field, "is "+fault.Quote(text),
 			"a whole number of hours, days, weeks or years, such as 7d")
 	}
 	return age, nil

@@ -28,7 +28,7 @@ func ParseWindowOffset(text string) (WindowOffset, error) {
 	if text == "0" {
 		return WindowOffset{}, nil
 	}
-	invalid := fault.Field(fieldOffset, "is "+strconv.Quote(text), offsetForm)
+	invalid := fault.Field(fieldOffset, "is "+fault.Quote(text), offsetForm)
 	parts := offsetPattern.FindStringSubmatch(text)
 	if parts == nil || strings.Trim(text, "+-") == "" {
 		return WindowOffset{}, invalid

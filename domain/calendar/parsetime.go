@@ -49,7 +49,7 @@ func parseTime(field, text string, now time.Time, latest bool, form string) (met
 		default:
 			form = strings.Join(candidates, " or ") + ", whichever is meant"
 		}
-		return 0, fault.Field(field, "is "+strconv.Quote(text), form)
+		return 0, fault.Field(field, "is "+fault.Quote(text), form)
 	}
 	return at, nil
 }

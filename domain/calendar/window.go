@@ -90,7 +90,7 @@ func ParseWindow(text string) (Window, error) {
 		}
 		return Window{width: n * unit.micros, text: text}, nil
 	}
-	return Window{}, fault.Field("window", "is "+strconv.Quote(text), windowForm)
+	return Window{}, fault.Field("window", "is "+fault.Quote(text), windowForm)
 }
 
 // calendarUnits are the windows of unequal width, in months.
@@ -121,7 +121,7 @@ func ParseWindowIn(text string, zone Zone) (Window, error) {
 	}
 	w, err := ParseWindow(text)
 	if err != nil {
-		return w, fault.Field("window", "is "+strconv.Quote(text), calendarForm)
+		return w, fault.Field("window", "is "+fault.Quote(text), calendarForm)
 	}
 	if len(zone.shifts) == 0 || w.width < localWidthMin || w.width%microsPerSecond != 0 {
 		return w, nil

@@ -13,7 +13,6 @@
 package cluster
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -44,7 +43,7 @@ func isAlphanumeric(c byte) bool {
 }
 
 func errNodeID(text string) error {
-	return fault.Field("node id", "is "+strconv.Quote(text),
+	return fault.Field("node id", "is "+fault.Quote(text),
 		"1 to 63 letters, digits, '-', '_' or '.', beginning with a letter or digit")
 }
 
@@ -97,7 +96,7 @@ func ParseRole(text string) (Role, error) {
 	case "worker":
 		return Worker, nil
 	}
-	return 0, fault.Field("node role", "is "+strconv.Quote(text), "control or worker, or nothing for a single node")
+	return 0, fault.Field("node role", "is "+fault.Quote(text), "control or worker, or nothing for a single node")
 }
 
 // Incarnation is a random number that is stored in a node's data directory. A node with an empty directory gets a new
@@ -175,7 +174,7 @@ func (n Node) WithRole(role Role) Node {
 }
 
 func errAddress(address string) error {
-	return fault.Field("address", "is "+strconv.Quote(address), "host:port")
+	return fault.Field("address", "is "+fault.Quote(address), "host:port")
 }
 
 // Incarnation returns the incarnation that the cluster knows.

@@ -145,7 +145,8 @@ const detailField = "field"
 
 // Field makes an Invalid error about one named input field; expected completes "expected …".
 func Field(field, problem, expected string) *Error {
-	return Newf(Invalid, "invalid_argument", "%s: %s; expected %s", field, problem, expected).
+	field = omitMiddle(field, quotedBytesMax) // it may end in the key of a tag
+	return New(Invalid, "invalid_argument", field+": "+Shorten(problem)+"; expected "+expected).
 		WithDetail(detailField, field)
 }
 

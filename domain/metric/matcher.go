@@ -6,6 +6,7 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -35,6 +36,8 @@ const (
 	ShortValuesMax = 10_000
 	// PatternBytesMax bounds a pattern, in bytes. Patterns that only list values have MatcherValuesMax instead.
 	PatternBytesMax = 1 << 20
+	// AllPatternsBytesMax bounds such patterns of one selection together. Compiled, they are many times as large.
+	AllPatternsBytesMax = 2 * PatternBytesMax
 	// PatternStatesMax bounds the states of a compiled pattern, with repeats expanded, that a byte of a value may be
 	// compared with. A list of values adds few: see PreparePattern.
 	PatternStatesMax = 10_000
@@ -73,10 +76,18 @@ func NewSelection(list []Matcher) (Matchers, error) {
 			"at most "+strconv.Itoa(MatchersMax))
 	}
 	m := Matchers{}
+	patternBytes := 0
 	for _, one := range list {
 		c, err := compile(one)
 		if err != nil {
 			return Matchers{}, err
+		}
+		if c.pattern != nil {
+			patternBytes += len(c.Values[0])
+		}
+		if patternBytes > AllPatternsBytesMax {
+			return Matchers{}, fault.Field("tags", "are matched by too many long patterns",
+				"at most "+strconv.Itoa(AllPatternsBytesMax)+" bytes in total")
 		}
 		m.list = append(m.list, c)
 	}
@@ -137,7 +148,11 @@ func plainValues(patterns []string) (values []string, ok bool) {
 	if len(patterns) != 1 {
 		return nil, false
 	}
-	values, ok = alternatives(patterns[0])
+	pattern := patterns[0]
+	if len(pattern) > PatternBytesMax && strings.Count(pattern, "|")-strings.Count(pattern, `\|`) >= MatcherValuesMax {
+		return nil, false // too long in either form, so not worth splitting
+	}
+	values, ok = alternatives(pattern)
 	// Nodes of format level 3 accept control characters in patterns, but not in values.
 	needsPattern := func(v string) bool { return checkValue("", "", v) != nil || !isBasicValue(v) }
 	return values, ok && !slices.ContainsFunc(values, needsPattern)

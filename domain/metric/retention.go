@@ -83,14 +83,14 @@ func ParseRetentionPolicy(field, text string) (RetentionPolicy, error) {
 	for i, part := range strings.Split(text, ",") {
 		pattern, keepText, isRule := cutLast(strings.TrimSpace(part), '=')
 		if isRule == (i == 0) {
-			return RetentionPolicy{}, fault.Field(field, "is "+strconv.Quote(text), retentionForm)
+			return RetentionPolicy{}, fault.Field(field, "is "+fault.Quote(text), retentionForm)
 		}
 		if !isRule {
 			keepText = pattern
 		}
 		keep, err := parseRetention(keepText)
 		if err != nil {
-			return RetentionPolicy{}, fault.Field(field, "is "+strconv.Quote(text), retentionForm)
+			return RetentionPolicy{}, fault.Field(field, "is "+fault.Quote(text), retentionForm)
 		}
 		if !isRule {
 			p.Default = keep
@@ -123,7 +123,7 @@ func parseRetention(text string) (time.Duration, error) {
 			return time.Duration(n) * unit, nil
 		}
 	}
-	return 0, fault.Field("keep", "is "+strconv.Quote(text), retentionForm)
+	return 0, fault.Field("keep", "is "+fault.Quote(text), retentionForm)
 }
 
 // retentionMax keeps the arithmetic of cut-offs inside time.Duration: 100 years.
@@ -142,7 +142,7 @@ func (p RetentionPolicy) Check(field string) error {
 	for _, r := range p.Rules {
 		if _, err := path.Match(escapePattern(r.Pattern), ""); err != nil || r.Pattern == "" ||
 			len(r.Pattern) > RetentionPatternBytesMax {
-			return fault.Field(field, "has the pattern "+strconv.Quote(r.Pattern),
+			return fault.Field(field, "has the pattern "+fault.Quote(r.Pattern),
 				"a metric's name with * and ? as wildcards")
 		}
 		keeps = append(keeps, r.Keep)

@@ -15,7 +15,7 @@ const keepForm = "a whole number of hours, days, weeks or years at least 1h, suc
 func ParseRetention(field, text string) (time.Duration, error) {
 	keep, err := parseRetention(text)
 	if err != nil {
-		return 0, fault.Field(field, "is "+strconv.Quote(text), keepForm)
+		return 0, fault.Field(field, "is "+fault.Quote(text), keepForm)
 	}
 	return keep, nil
 }

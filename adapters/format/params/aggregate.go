@@ -1,9 +1,6 @@
 package params
 
 import (
-	"strconv"
-	"strings"
-
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -91,7 +88,7 @@ func parseHold(p Params, req *aggregate.Request) (int64, error) {
 	}
 	limit, err := p.Duration("hold")
 	if err != nil || limit.Microseconds() <= 0 {
-		return 0, fault.Field("hold", "is "+strconv.Quote(text), "a duration above zero, such as 15m, or forever")
+		return 0, fault.Field("hold", "is "+fault.Quote(text), "a duration above zero, such as 15m, or forever")
 	}
 	return limit.Microseconds(), nil
 }
@@ -150,11 +147,9 @@ func (p Params) ParseSpec(spec *aggregate.QuerySpec) (err error) {
 		}
 	}
 	if text, given := p.Get("group_by"); given {
-		for key := range strings.SplitSeq(text, ",") {
-			spec.GroupBy = append(spec.GroupBy, strings.TrimSpace(key))
-		}
+		spec.GroupBy, err = aggregate.ParseGroupBy(text)
 	}
-	return nil
+	return err
 }
 
 // FieldNames maps domain field names to API parameter names, where they differ.

@@ -108,9 +108,12 @@ func parse(rest string, known []string) (Params, error) {
 		case op != 0 && slices.Contains(known, TagPrefix):
 			p.tags = addTag(p.tags, op, key, one.name, one.value)
 		case !isKnown(known, one.name):
-			if !slices.Contains(unknown, one.name) && len(unknown) < unknownMax {
-				unknown = append(unknown, one.name)
+			if name := fault.Shorten(one.name); !slices.Contains(unknown, name) && len(unknown) < unknownMax {
+				unknown = append(unknown, name)
 			}
+		case len(one.value) > valueBytesMax:
+			return p, fault.Field(one.name, "is "+strconv.Itoa(len(one.value))+" bytes long",
+				"at most "+strconv.Itoa(valueBytesMax))
 		case before && !slices.Contains(known, one.name+Repeatable):
 			return p, fault.Field(one.name, "is given more than once", "one value")
 		case len(p.given) >= countMax:
@@ -129,6 +132,8 @@ func parse(rest string, known []string) (Params, error) {
 const (
 	// countMax bounds the parameters of a request, without those that select by tags.
 	countMax = 64
+	// valueBytesMax bounds their values. It is what fits into a URL; SQL can compute longer ones.
+	valueBytesMax = 1 << 20
 	// unknownMax bounds how many unknown parameters an error names.
 	unknownMax = 10
 )
@@ -223,14 +228,14 @@ func (p Params) Requirement() (consistency.Requirement, error) {
 	freshness, bounded := p.Get("freshness")
 	switch {
 	case leveled && level != consistency.Linearizable.String() && level != consistency.None.String():
-		return consistency.Requirement{}, fault.Field("level", "is "+strconv.Quote(level), "linearizable or none")
+		return consistency.Requirement{}, fault.Field("level", "is "+fault.Quote(level), "linearizable or none")
 	case bounded && level == consistency.Linearizable.String():
 		return consistency.Requirement{}, fault.Field("freshness",
 			"is given with level=linearizable, which is always up to date", "it without level, or with level=none")
 	case bounded:
 		freshnessMax, err := time.ParseDuration(freshness)
 		if err != nil {
-			return consistency.Requirement{}, fault.Field("freshness", "is "+strconv.Quote(freshness),
+			return consistency.Requirement{}, fault.Field("freshness", "is "+fault.Quote(freshness),
 				"a positive duration, such as 5s")
 		}
 		return consistency.FreshWithin(freshnessMax)
@@ -251,7 +256,7 @@ func (p Params) Timeout() (time.Duration, error) {
 		d, err = p.Duration("timeout")
 	}
 	if err != nil || d <= 0 {
-		return 0, fault.Field("timeout", "is "+strconv.Quote(text), "a duration above zero such as 500ms or 2s")
+		return 0, fault.Field("timeout", "is "+fault.Quote(text), "a duration above zero such as 500ms or 2s")
 	}
 	return d, nil
 }
@@ -268,7 +273,7 @@ func (p Params) Duration(name string) (time.Duration, error) {
 	}
 	d, err := model.ParseDuration(text)
 	if err != nil {
-		return 0, fault.Field(name, "is "+strconv.Quote(text), "a duration, in seconds or such as 5m")
+		return 0, fault.Field(name, "is "+fault.Quote(text), "a duration, in seconds or such as 5m")
 	}
 	return time.Duration(d), nil
 }
@@ -308,7 +313,7 @@ func (p Params) TimeRange() (calendar.TimeRange, error) {
 func (p Params) Bool(name string) (bool, error) {
 	text, given := p.Get(name)
 	if given && text != "true" && text != "false" {
-		return false, fault.Field(name, "is "+strconv.Quote(text), "true or false")
+		return false, fault.Field(name, "is "+fault.Quote(text), "true or false")
 	}
 	return text == "true", nil
 }
@@ -321,7 +326,7 @@ func (p Params) PositiveInt(name string, limit int) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > limit {
-		return 0, fault.Field(name, "is "+strconv.Quote(text), "a whole number from 1 to "+strconv.Itoa(limit))
+		return 0, fault.Field(name, "is "+fault.Quote(text), "a whole number from 1 to "+strconv.Itoa(limit))
 	}
 	return n, nil
 }

@@ -2,7 +2,6 @@ package params
 
 import (
 	"path"
-	"strconv"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
@@ -22,7 +21,7 @@ func Zone(field, name string) (calendar.Zone, error) {
 	location, err := timezone.Load(name)
 	if err != nil || name != path.Clean(name) || name == "Local" {
 		// the local zone would make results depend on the node
-		return calendar.Zone{}, fault.Field(field, "is "+strconv.Quote(name),
+		return calendar.Zone{}, fault.Field(field, "is "+fault.Quote(name),
 			"a time zone by its name, such as Europe/Rome, America/New_York or UTC")
 	}
 	zone := calendar.NewZone(location)

@@ -29,7 +29,7 @@ func parseFilter(query url.Values, parameter string) (filter, error) {
 		parts := matcherSyntax.FindStringSubmatch(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "{"),
 			"}"))
 		if parts == nil {
-			return nil, fault.Field(parameter, "is "+strconv.Quote(text), `a matcher such as alertname="DiskFull"`)
+			return nil, fault.Field(parameter, "is "+fault.Quote(text), `a matcher such as alertname="DiskFull"`)
 		}
 		m := silence.Matcher{
 			Name: unquote(parts[1]), Value: unquote(parts[3]),

@@ -61,7 +61,7 @@ func parseTime(p params.Params, name string, missing time.Time) (time.Time, erro
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return at, fault.Field(name, "is "+strconv.Quote(text),
+		return at, fault.Field(name, "is "+fault.Quote(text),
 			"seconds since 1970 or a time such as 2025-11-27T10:30:00Z")
 	}
 	return at, nil
@@ -95,7 +95,7 @@ func parseLimit(p params.Params, name string) (int, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return 0, fault.Field(name, "is "+strconv.Quote(text), "a whole number; 0 is no limit")
+		return 0, fault.Field(name, "is "+fault.Quote(text), "a whole number; 0 is no limit")
 	}
 	return int(min(max(n, 0), metric.LongListingMax)), nil
 }

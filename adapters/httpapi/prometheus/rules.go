@@ -32,7 +32,7 @@ func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
 	text, _ := p.Get("type")
 	filter.kind = strings.ToLower(text)
 	if filter.kind != "" && filter.kind != "alert" && filter.kind != "record" {
-		return filter, fault.Field("type", "is "+strconv.Quote(text), "alert or record")
+		return filter, fault.Field("type", "is "+fault.Quote(text), "alert or record")
 	}
 	for _, text := range p.All("match[]") {
 		matchers, err := a.promql.Selector(text)
@@ -47,14 +47,14 @@ func (a *API) parseRuleFilter(p params.Params) (filter ruleFilter, err error) {
 	}
 	if text, given := p.Get("exclude_alerts"); given && text != "" {
 		if filter.withoutAlerts, err = strconv.ParseBool(strings.ToLower(text)); err != nil {
-			return filter, fault.Field("exclude_alerts", "is "+strconv.Quote(text), "true or false")
+			return filter, fault.Field("exclude_alerts", "is "+fault.Quote(text), "true or false")
 		}
 	}
 	limit, limited := p.Get("group_limit")
 	limited = limited && limit != ""
 	if limited {
 		if filter.groupsMax, err = strconv.Atoi(limit); err != nil || filter.groupsMax <= 0 {
-			return filter, fault.Field("group_limit", "is "+strconv.Quote(limit), "a whole number above 0")
+			return filter, fault.Field("group_limit", "is "+fault.Quote(limit), "a whole number above 0")
 		}
 	}
 	filter.token, _ = p.Get("group_next_token")
