@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/spool"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/deletion"
@@ -135,6 +136,8 @@ var queryLimits = []limit{
 	{"parameters of a statement", statement.ParametersMax, errArgument},
 	{"their values in total", ByteSize(statement.ParameterBytesMax), errArgument},
 	{"a row of a result over the PostgreSQL protocol", ByteSize(sqlrows.RowBytesMax), sqlrows.ErrRowTooLarge},
+	{"arguments of a call of aggregate(), as a query string", ByteSize(wire.QueryBytesMax), wire.ErrQueryTooLong},
+	{"values that WHERE compares the tags of a table with", ByteSize(wire.FieldsBytesMax), wire.ErrFieldsTooLong},
 	{"tables of a statement", statement.TablesMax, errArgument},
 	{"tags of a metric that is such a table, " +
 		"or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
@@ -148,6 +151,7 @@ var queryLimits = []limit{
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
 	{"tag conditions of a query", metric.MatchersMax, errArgument},
+	{"all patterns of these conditions", ByteSize(metric.AllPatternsBytesMax), errArgument},
 	{"values of a condition", metric.MatcherValuesMax, errArgument},
 	{"a condition's pattern, bytes", metric.PatternBytesMax, errArgument},
 	{"a condition's pattern, states besides lists of values", metric.PatternStatesMax, errArgument},

@@ -163,7 +163,7 @@ func (r *run) catalogColumns(names []string) (function string, err error) {
 		names = listed.Names
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	described, err := r.do(wire.Request{Columns: names, OmitWide: true})
+	described, err := r.requestColumns(wire.Request{Columns: names, OmitWide: true})
 	if err != nil {
 		return "", err
 	}
@@ -188,4 +188,17 @@ func (r *run) registerCatalog(names []string, rows [][]string) (function string,
 		return "", statement.ErrTooLarge
 	}
 	return r.register("metrics", t)
+}
+
+// requestColumns sends a request for the columns of any number of metrics, in parts that the node accepts.
+func (r *run) requestColumns(request wire.Request) (all wire.Trailer, err error) {
+	for names := range slices.Chunk(request.Columns, wire.ColumnsMax) {
+		part, err := r.do(wire.Request{Columns: names, OmitWide: request.OmitWide})
+		if err != nil {
+			return all, err
+		}
+		all.Tables = append(all.Tables, part.Tables...)
+		all.Warnings = append(all.Warnings, part.Warnings...)
+	}
+	return all, nil
 }

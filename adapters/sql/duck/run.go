@@ -425,7 +425,7 @@ func (r *run) describeMetrics(names []string, parsed node) error {
 	if len(names) == 0 {
 		return nil
 	}
-	known, err := r.do(wire.Request{Columns: names})
+	known, err := r.requestColumns(wire.Request{Columns: names})
 	if err != nil {
 		return err
 	}

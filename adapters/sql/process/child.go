@@ -28,7 +28,7 @@ func RunChild() int {
 		return failed(errors.New("this command is only for the server itself"))
 	}
 	go exitWithNode()
-	c := &child{from: wire.NewReader(os.Stdin), to: wire.NewWriter(requests)}
+	c := &child{from: wire.NewReader(os.Stdin), to: wire.NewRequestWriter(requests)}
 	var setup wire.Setup
 	if err := c.from.Receive(&setup); err != nil {
 		return failed(err)
@@ -71,13 +71,14 @@ func outcomeOf(err error) *wire.Outcome {
 	if e.Kind() == fault.Internal {
 		o.Message = err.Error()
 	}
+	o.Message = fault.Shorten(o.Message) // DuckDB quotes whole values
 	return o
 }
 
 // child requests tables from the node.
 type child struct {
 	from *wire.Reader
-	to   *wire.Writer
+	to   *wire.RequestWriter
 }
 
 // Do implements duck.Source.

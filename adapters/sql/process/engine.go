@@ -155,7 +155,7 @@ func (e *Engine) serve(
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	keepAlive := context.AfterFunc(ctx, process.kill)
-	c := &session{from: process.requests, to: process.messages, source: source, scans: map[int]outbound.SampleScan{}}
+	c := &session{from: process.requests, to: process.messages, source: source, scans: map[int]openScan{}}
 	var tasks sync.WaitGroup
 	watching, stopWatching := context.WithCancel(ctx)
 	tasks.Go(func() {

@@ -97,10 +97,10 @@ func queryOf(a *wire.Aggregate) (query aggregate.Request, err error) {
 		return query, err
 	}
 	query = aggregate.Request{Aggregations: []aggregate.Aggregation{aggregate.Min}}
-	for _, m := range a.Measures {
+	for i, m := range a.Measures {
 		f, known := aggregations[m]
-		if !known {
-			return query, fmt.Errorf("a process requests the unknown measure %q", m)
+		if !known || slices.Contains(a.Measures[:i], m) {
+			return query, fmt.Errorf("a process requests the unknown or repeated measure %.64q", m)
 		}
 		if !slices.Contains(query.Aggregations, f) {
 			query.Aggregations = append(query.Aggregations, f)

@@ -24,7 +24,7 @@ const stderrBytesMax = 4 << 10
 type sandbox struct {
 	cmd         *exec.Cmd
 	messages    *wire.Writer
-	requests    *wire.Reader
+	requests    *wire.RequestReader
 	requestPipe *os.File
 	result      *os.File
 	stderr      prefixBuffer
@@ -70,7 +70,7 @@ func (s *sandbox) start() (err error) {
 		return err
 	}
 	s.messages = wire.NewWriter(messages)
-	s.requests = wire.NewReader(s.requestPipe)
+	s.requests = wire.NewRequestReader(s.requestPipe)
 	return s.cmd.Start()
 }
 

@@ -22,28 +22,40 @@ import (
 // many.
 const openScansMax = 10_000
 
+// scanBytesMax bounds the selections that these scans hold.
+const scanBytesMax = 32 << 20
+
 // errExited marks errors on the pipes to a process, which mean that it has exited.
 var errExited = errors.New("the process has ended")
 
 // session serves the requests of a process.
 type session struct {
-	from   *wire.Reader
+	from   *wire.RequestReader
 	to     *wire.Writer
 	source outbound.TableSource
-	scans  map[int]outbound.SampleScan
+
+	scans     map[int]openScan
+	scanBytes int // of their selections
 
 	warnings atomic.Pointer[[]string]
 }
 
-// run serves requests until the statement has ended, and returns its outcome. Its errors are errExited and those of
-// source.
+type openScan struct {
+	outbound.SampleScan
+	bytes int
+}
+
+// run serves requests until the statement has ended, and returns its outcome. Its errors are errExited, those of
+// source, and those of invalid requests.
 func (c *session) run(ctx context.Context) (*wire.Outcome, error) {
 	for {
-		var request wire.Request
-		if err := c.from.Receive(&request); err != nil {
+		request, err := c.from.Receive()
+		switch {
+		case fault.KindOf(err) == fault.Invalid:
+			return nil, err
+		case err != nil:
 			return nil, errExited
-		}
-		if request.Done != nil {
+		case request.Done != nil:
 			return request.Done, nil
 		}
 		response, err := c.serve(ctx, &request)
@@ -79,7 +91,7 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 	case r.Page != nil:
 		response.More, err = c.sendPage(ctx, *r.Page)
 	case r.CloseScan != 0:
-		delete(c.scans, r.CloseScan)
+		c.closeScan(r.CloseScan)
 	case r.Aggregate != nil:
 		response.Declined, err = c.sendPartials(ctx, r.Aggregate, r.BytesMax)
 	case r.Newest != nil:
@@ -95,6 +107,9 @@ func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Tra
 }
 
 func (c *session) tables(ctx context.Context, r *wire.Request) (wire.Trailer, error) {
+	if len(r.Columns) > wire.ColumnsMax {
+		return wire.Trailer{}, fmt.Errorf("a process requests the columns of %d metrics", len(r.Columns))
+	}
 	response := wire.Trailer{Tables: make([]wire.Table, len(r.Columns))}
 	for i, text := range r.Columns {
 		name, err := metric.New(text)
@@ -139,23 +154,37 @@ func (c *session) newest(ctx context.Context, n *wire.Newest) (response wire.Tra
 }
 
 func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
-	if c.scans[page.Scan] == nil {
-		selector, err := selectorOf(page.Select)
-		if err != nil {
+	if _, isOpen := c.scans[page.Scan]; !isOpen {
+		if err := c.startScan(page); err != nil {
 			return false, err
 		}
-		if len(c.scans) >= openScansMax {
-			return false, statement.ErrTooLarge
-		}
-		c.scans[page.Scan] = c.source.Scan(selector)
 	}
 	more, err = c.scans[page.Scan].Next(ctx, func(s *rawdata.Series) error {
 		return c.send(&wire.Series{Tags: flatten(s.Series.Tags().All()), Columns: s.Columns})
 	})
 	if !more {
-		delete(c.scans, page.Scan)
+		c.closeScan(page.Scan)
 	}
 	return more, err
+}
+
+func (c *session) startScan(page wire.Page) error {
+	bytes := page.Select.Bytes()
+	if len(c.scans) >= openScansMax || c.scanBytes+bytes > scanBytesMax {
+		return statement.ErrTooLarge
+	}
+	selector, err := selectorOf(page.Select)
+	if err != nil {
+		return err
+	}
+	c.scans[page.Scan] = openScan{SampleScan: c.source.Scan(selector), bytes: bytes}
+	c.scanBytes += bytes
+	return nil
+}
+
+func (c *session) closeScan(number int) {
+	c.scanBytes -= c.scans[number].bytes
+	delete(c.scans, number)
 }
 
 func (c *session) sendPromQL(ctx context.Context, query statement.PromQL, bytesLeft int64) ([]string, error) {

@@ -24,7 +24,7 @@ type column struct {
 	First, Step int64
 }
 
-// Writer sends messages. It is not safe for concurrent use.
+// Writer sends the messages of the node. It is not safe for concurrent use.
 type Writer struct {
 	buffer  *bufio.Writer
 	encoder *gob.Encoder
@@ -76,7 +76,7 @@ func (w *Writer) SendSeries(s *Series) error {
 // End completes a response whose series were sent already.
 func (w *Writer) End(t Trailer) error { return w.Send(&frame{End: &t}) }
 
-// Reader receives messages. It is not safe for concurrent use.
+// Reader receives the messages of the node. It is not safe for concurrent use.
 type Reader struct {
 	buffer  *bufio.Reader
 	decoder *gob.Decoder

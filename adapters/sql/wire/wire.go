@@ -95,6 +95,18 @@ type Select struct {
 	Tags     []Match // all must hold
 }
 
+// Bytes estimates the memory that the node needs to hold a selection.
+func (s *Select) Bytes() (bytes int) {
+	const stringBytes, compiledFactor = 16, 64
+	for _, m := range s.Tags {
+		bytes += len(m.Key) + compiledFactor*len(m.Pattern)
+		for _, value := range m.Values {
+			bytes += stringBytes + len(value)
+		}
+	}
+	return bytes
+}
+
 // Match selects series whose tag Key has one of Values, or else matches Pattern as a whole.
 type Match struct {
 	Key     string
