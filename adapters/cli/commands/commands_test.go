@@ -592,6 +592,10 @@ func TestCompletion(t *testing.T) {
 	f.expect("__complete query cpu --tag h", 0, "host=\n:6", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --agg avg,s", 0, "avg,sum\navg,stddev\n:4")
 	f.expect("__complete ls --output c", 0, "csv\n:4")
+	f.results["GET /series"] = `{"tag_values":["a\u001b[2J","a\nb","a\tb","a\u202e","a ü"]}`
+	if _, out, _ := f.run("__complete", "query", "cpu", "--tag", "host=a"); out != "host=a ü\n:4\n" {
+		t.Errorf("%q, want no value with a control character", out)
+	}
 	f.results["GET /series"] = `403 {}`
 	f.expect("__complete query cpu", 0, ":4", "GET /series?limit=100000&list=metrics")
 	if code, out, _ := f.run("__complete", "node", "rm", ""); code != 0 || out != "a\nb\n:4\n" {
