@@ -90,6 +90,7 @@ var writeLimits = []limit{
 	{"the author or comment of a silence", ByteSize(silence.TextBytesMax), errArgument},
 	{"the file of a dashboard", ByteSize(grafana.FileBytesMax), grafana.ErrTooLarge},
 	{"levels of nesting in that file", grafana.DepthMax, grafana.ErrTooDeep},
+	{"values of the variables in that file", ByteSize(grafana.VariablesBytesMax), grafana.ErrVariablesTooLong},
 	{"charts of a dashboard", inbound.DashboardChartsMax, errArgument},
 	{"a chart's title, bytes", inbound.ChartTitleBytesMax, errArgument},
 	{"a chart's description, bytes", inbound.ChartDescriptionBytesMax, errArgument},

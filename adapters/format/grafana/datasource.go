@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // dataSources resolves references to data sources: a name, a variable, or an object with a type and a UID.
@@ -18,11 +20,11 @@ type dataSources struct {
 func dataSourcesOf(dashboard value) dataSources {
 	s := dataSources{types: map[string]string{}, used: map[string]bool{}}
 	for _, input := range dashboard.get("__inputs").items() {
-		s.types[input.get("name").text()] = input.get("pluginId").text()
+		s.types[input.get("name").text()] = fault.Shorten(input.get("pluginId").text())
 	}
 	for _, v := range dashboard.get("templating", "list").items() {
 		if v.get("type").text() == "datasource" {
-			s.types[v.get("name").text()] = v.get("query").text()
+			s.types[v.get("name").text()] = fault.Shorten(v.get("query").text())
 		}
 	}
 	return s
@@ -78,5 +80,5 @@ func (s dataSources) notes() []Remark {
 		return nil
 	}
 	return []Remark{{Reason: fmt.Sprintf("the panels of the data sources %s all query this cluster",
-		strings.Join(slices.Sorted(maps.Keys(s.used)), ", "))}}
+		fault.Shorten(strings.Join(slices.Sorted(maps.Keys(s.used)), ", ")))}}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -30,7 +31,7 @@ var (
 )
 
 func invalidf(format string, args ...any) *fault.Error {
-	return fault.Newf(fault.Invalid, "invalid_dashboard", format, args...)
+	return fault.New(fault.Invalid, "invalid_dashboard", fault.Shorten(fmt.Sprintf(format, args...)))
 }
 
 // DecodingBytes estimates the memory that Convert needs for a file.
@@ -130,6 +131,19 @@ func (v value) size() int {
 		size += value{field}.size()
 	}
 	return size
+}
+
+// bytes estimates the length of v as compact JSON.
+func (v value) bytes() int {
+	const punctuation = 3
+	length := punctuation + len(v.text())
+	for _, item := range v.items() {
+		length += item.bytes()
+	}
+	for key, field := range v.fields() {
+		length += len(key) + value{field}.bytes()
+	}
+	return length
 }
 
 func (v value) exists() bool { return v.any != nil }

@@ -98,7 +98,7 @@ func (all *variables) fillTypical(expression, unknown string) (filled string, er
 			err = fmt.Errorf("the dashboard does not define the variable $%s", name)
 		case len(v.Values) == 0 || strings.HasPrefix(v.Values[0], "$"):
 			return unknown
-		case word.MatchString(v.Values[0]):
+		case word.MatchString(truncate(v.Values[0], inbound.VariableLabelBytesMax)):
 			return truncate(v.Values[0], inbound.VariableLabelBytesMax)
 		default:
 			err = fmt.Errorf("the variable $%s is outside quotes, and is not a name, number or duration", name)

@@ -19,6 +19,17 @@ type Result struct {
 	Notes     []Remark // on what is displayed differently
 }
 
+// TextBytes returns the length of the result's charts and remarks. Library panels can make it far larger than the file.
+func (r Result) TextBytes() (bytes int) {
+	for _, c := range r.Dashboard.Charts {
+		bytes += len(c.Title) + len(c.Queries) + len(c.Description) + len(c.Row) + len(c.Repeat) + len(c.RowRepeat)
+	}
+	for _, remark := range slices.Concat(r.Omitted, r.Notes) {
+		bytes += len(remark.Panel) + len(remark.Reason)
+	}
+	return bytes
+}
+
 // Remark concerns a panel, or the whole dashboard if Panel is empty.
 type Remark struct {
 	Panel  string
@@ -31,6 +42,7 @@ type converter struct {
 	variables variables
 	time      url.Values
 	library   value
+	shared    map[string]conversion // of the library panels so far, by UID
 }
 
 // Convert converts a file in UTF-8. Errors are Invalid (invalid_dashboard).
@@ -44,7 +56,10 @@ func Convert(file []byte) (Result, error) {
 		return Result{}, invalidf("the dashboard has %d panels; expected 1 to %d",
 			len(panels), inbound.DashboardChartsMax)
 	}
-	c := converter{sources: dataSourcesOf(dashboard), time: timeOf(dashboard), library: dashboard.get("__elements")}
+	c := converter{
+		sources: dataSourcesOf(dashboard), time: timeOf(dashboard), library: dashboard.get("__elements"),
+		shared: map[string]conversion{},
+	}
 	if c.variables, err = variablesOf(dashboard, c.sources); err != nil {
 		return Result{}, err
 	}
@@ -55,9 +70,9 @@ func Convert(file []byte) (Result, error) {
 		chart, notes, err := c.convertPanel(placed)
 		if err != nil {
 			name := cmp.Or(titleOf(placed.panel), fmt.Sprintf("Panel %d", i+1))
-			result.Omitted = append(result.Omitted, Remark{Panel: name, Reason: err.Error()})
-			result.Dashboard.Omitted = append(result.Dashboard.Omitted,
-				inbound.OmittedPanel{Panel: name, Reason: truncate(err.Error(), inbound.ChartDescriptionBytesMax)})
+			omitted := Remark{Panel: name, Reason: truncate(err.Error(), inbound.ChartDescriptionBytesMax)}
+			result.Omitted = append(result.Omitted, omitted)
+			result.Dashboard.Omitted = append(result.Dashboard.Omitted, inbound.OmittedPanel(omitted))
 			continue
 		}
 		result.Dashboard.Charts = append(result.Dashboard.Charts, chart)
@@ -124,9 +139,12 @@ func byPosition(list value) []value {
 
 // titleOf returns the title of a panel or row.
 func titleOf(v value) string {
-	return truncate(modernize(strings.TrimSpace(v.get("title").text())), inbound.ChartTitleBytesMax)
+	// A row's title is read for each of its panels, so a long one is cut first.
+	title := truncate(v.get("title").text(), 2*inbound.ChartTitleBytesMax)
+	return truncate(modernize(strings.TrimSpace(title)), inbound.ChartTitleBytesMax)
 }
 
+// truncate returns a copy, which does not keep a long text in memory.
 func truncate(text string, bytesMax int) string {
-	return strings.ToValidUTF8(text[:min(len(text), bytesMax)], "")
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), bytesMax)], ""))
 }

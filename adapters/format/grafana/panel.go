@@ -10,16 +10,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // QueriesMax bounds the queries of a panel, as queriesMax does in the console's query.js.
 const QueriesMax = 32
 
+// panelBytesMax bounds the options of a panel, which are copied for each of its queries.
+const panelBytesMax = 256 << 10
+
 var errTooLong = fmt.Errorf("its queries exceed %d bytes", inbound.ChartQueriesBytesMax)
 
 func unsupported(format string, args ...any) error {
-	return fmt.Errorf("%s is not supported", fmt.Sprintf(format, args...))
+	return fmt.Errorf("%s is not supported", fault.Shorten(fmt.Sprintf(format, args...)))
 }
 
 // panel is a panel during its conversion.
@@ -59,39 +63,67 @@ var panelTypes = map[string]func(*panel) error{
 	"table":                    (*panel).table,
 }
 
-// convertPanel returns a chart and the notes on it, or the reason to omit the panel.
+// conversion is a chart and the notes on it, or the reason to omit its panel.
+type conversion struct {
+	chart inbound.Chart
+	notes []string
+	err   error
+}
+
+// convertPanel returns a chart in its row and the notes on it, or the reason to omit the panel.
 func (c *converter) convertPanel(placed placedPanel) (inbound.Chart, []string, error) {
-	p := &panel{value: placed.panel, parameters: maps.Clone(c.time)}
-	if uid := p.get("libraryPanel", "uid"); uid.exists() && !p.get("targets").exists() {
-		p.value = c.library.get(uid.text(), "model")
-		if !p.exists() {
-			return inbound.Chart{}, nil, errors.New("it is a library panel that the file does not contain")
-		}
+	var converted conversion
+	if uid := placed.panel.get("libraryPanel", "uid"); uid.exists() && !placed.panel.get("targets").exists() {
+		converted = c.convertLibraryPanel(uid.text())
+	} else {
+		converted = c.convertModel(placed.panel)
 	}
-	convert, isKnown := panelTypes[p.get("type").text()]
-	if !isKnown {
-		return inbound.Chart{}, nil, unsupported("the panel type %q", p.get("type").text())
-	}
-	for _, step := range []func(*panel) error{c.readQueries, (*panel).setTime, (*panel).checkTransformations, convert} {
-		if err := step(p); err != nil {
-			return inbound.Chart{}, nil, err
-		}
-	}
-	chart := inbound.Chart{
-		Title:        cmp.Or(titleOf(p.value), p.subject()),
-		Queries:      p.encode(),
-		Description:  truncate(strings.TrimSpace(p.get("description").text()), inbound.ChartDescriptionBytesMax),
-		Repeat:       c.variables.converted[p.get("repeat").text()].Name,
-		RowCollapsed: placed.row.get("collapsed").or(placed.row.get("collapse")).isTrue(),
-		RowRepeat:    c.variables.converted[placed.row.get("repeat").text()].Name,
-	}
+	chart := converted.chart
+	chart.RowCollapsed = placed.row.get("collapsed").or(placed.row.get("collapse")).isTrue()
+	chart.RowRepeat = c.variables.converted[placed.row.get("repeat").text()].Name
 	if placed.row.get("showTitle").text() != "false" || chart.RowCollapsed || chart.RowRepeat != "" {
 		chart.Row = titleOf(placed.row)
 	}
-	if len(chart.Queries) > inbound.ChartQueriesBytesMax {
-		return inbound.Chart{}, nil, errTooLong
+	return chart, converted.notes, converted.err
+}
+
+// convertLibraryPanel converts each one once, however many panels refer to it.
+func (c *converter) convertLibraryPanel(uid string) conversion {
+	model := c.library.get(uid, "model")
+	if !model.exists() {
+		return conversion{err: errors.New("it is a library panel that the file does not contain")}
 	}
-	return chart, p.notes, nil
+	if _, isConverted := c.shared[uid]; !isConverted {
+		c.shared[uid] = c.convertModel(model)
+	}
+	return c.shared[uid]
+}
+
+// convertModel converts a panel without its row.
+func (c *converter) convertModel(model value) conversion {
+	p := &panel{value: model, parameters: maps.Clone(c.time)}
+	convert, isKnown := panelTypes[p.get("type").text()]
+	if !isKnown {
+		return conversion{err: unsupported("the panel type %q", p.get("type").text())}
+	}
+	if p.bytes() > panelBytesMax {
+		return conversion{err: fmt.Errorf("its options exceed %d KiB", panelBytesMax>>10)}
+	}
+	for _, step := range []func(*panel) error{c.readQueries, (*panel).setTime, (*panel).checkTransformations, convert} {
+		if err := step(p); err != nil {
+			return conversion{err: err}
+		}
+	}
+	chart := inbound.Chart{
+		Title:       cmp.Or(titleOf(p.value), p.subject()),
+		Queries:     p.encode(),
+		Description: truncate(strings.TrimSpace(p.get("description").text()), inbound.ChartDescriptionBytesMax),
+		Repeat:      c.variables.converted[p.get("repeat").text()].Name,
+	}
+	if len(chart.Queries) > inbound.ChartQueriesBytesMax {
+		return conversion{err: errTooLong}
+	}
+	return conversion{chart: chart, notes: p.notes}
 }
 
 var selectedMetric = regexp.MustCompile(`([a-zA-Z_][\w:]*)[{\[]`)

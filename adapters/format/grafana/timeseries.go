@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 func (p *panel) timeSeries() error {
@@ -118,6 +120,7 @@ func (p *panel) setStack() error {
 }
 
 func (p *panel) note(text string) {
+	text = fault.Shorten(text)
 	if !slices.Contains(p.notes, text) {
 		p.notes = append(p.notes, text)
 	}

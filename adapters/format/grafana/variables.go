@@ -9,8 +9,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
+
+// VariablesBytesMax bounds the queries and lists of all variables, each of which may repeat the same input.
+const VariablesBytesMax = 2 << 20
+
+// ErrVariablesTooLong is returned for a file over that limit.
+var ErrVariablesTooLong = invalidf("the values of the variables exceed %d MiB; replace long lists by queries",
+	VariablesBytesMax>>20)
 
 // variables are those of one dashboard.
 type variables struct {
@@ -28,7 +36,12 @@ func variablesOf(dashboard value, sources dataSources) (variables, error) {
 		return all, invalidf("the dashboard has %d variables; expected at most %d",
 			len(list), inbound.DashboardVariablesMax)
 	}
+	inputs := map[string]string{}
+	for _, input := range dashboard.get("__inputs").items() {
+		inputs["${"+input.get("name").text()+"}"] = input.get("value").text()
+	}
 	var pending []inbound.Variable
+	queryBytes := 0
 	for _, v := range list {
 		name := v.get("name").text()
 		if len(v.get("filters").items()) > 0 {
@@ -37,7 +50,12 @@ func variablesOf(dashboard value, sources dataSources) (variables, error) {
 				name,
 			)
 		}
-		converted, err := convertVariable(v, dashboard.get("__inputs"), sources)
+		query := queryOf(v, inputs)
+		queryBytes += len(query)
+		if queryBytes > VariablesBytesMax {
+			return all, ErrVariablesTooLong
+		}
+		converted, err := convertVariable(v, query, sources)
 		if err != nil {
 			all.omitted[name] = err
 			continue
@@ -50,8 +68,12 @@ func variablesOf(dashboard value, sources dataSources) (variables, error) {
 
 // addInOrder adds each variable after those that it refers to, which Grafana does not require.
 func (all *variables) addInOrder(pending []inbound.Variable) {
+	references := map[string]map[string]bool{}
+	for _, v := range slices.Backward(pending) { // of two with one name, the first counts
+		references[v.Name] = namesIn(definitionOf(v))
+	}
 	isReady := func(v inbound.Variable) bool {
-		names := namesIn(definitionOf(v))
+		names := references[v.Name]
 		return !slices.ContainsFunc(pending, func(other inbound.Variable) bool { return names[other.Name] })
 	}
 	for i := slices.IndexFunc(pending, isReady); i >= 0; i = slices.IndexFunc(pending, isReady) {
@@ -83,7 +105,8 @@ var errDataSourceVariable = errors.New("it selects a data source")
 func (all *variables) notes() (notes []Remark) {
 	for _, name := range slices.Sorted(maps.Keys(all.omitted)) {
 		if err := all.omitted[name]; !errors.Is(err, errDataSourceVariable) {
-			notes = append(notes, Remark{Reason: fmt.Sprintf("the variable $%s is omitted: %v", name, err)})
+			reason := fmt.Sprintf("the variable $%s is omitted: %v", name, err)
+			notes = append(notes, Remark{Reason: fault.Shorten(reason)})
 		}
 	}
 	return notes
@@ -91,7 +114,16 @@ func (all *variables) notes() (notes []Remark) {
 
 var variableName = regexp.MustCompile(inbound.VariableNamePattern)
 
-func convertVariable(v, inputs value, sources dataSources) (inbound.Variable, error) {
+// queryOf returns the query of a variable. An export for sharing moves constants to the inputs.
+func queryOf(v value, inputs map[string]string) string {
+	query := modernize(v.get("query", "query").or(v.get("query")).text())
+	if constant, isInput := inputs[query]; isInput {
+		return constant
+	}
+	return query
+}
+
+func convertVariable(v value, query string, sources dataSources) (inbound.Variable, error) {
 	converted := inbound.Variable{
 		Name:     v.get("name").text(),
 		Kind:     inbound.VariableList,
@@ -103,12 +135,6 @@ func convertVariable(v, inputs value, sources dataSources) (inbound.Variable, er
 	}
 	if converted.HasAll { // Grafana inserts this value without escaping, so it is spelled as in a PromQL string
 		converted.AllValue = modernize(strings.ReplaceAll(v.get("allValue").text(), `\\`, `\`))
-	}
-	query := modernize(v.get("query", "query").or(v.get("query")).text())
-	for _, input := range inputs.items() { // an export for sharing moves constants there
-		if query == "${"+input.get("name").text()+"}" {
-			query = input.get("value").text()
-		}
 	}
 	var err error
 	switch kind := v.get("type").text(); kind {
