@@ -153,7 +153,7 @@ func classify(err error) error {
 		return fault.Wrap(err, fault.Unprocessable, rawdata.ErrTooMany.Code(),
 			"the query holds too many samples at once; select fewer series or a shorter range")
 	}
-	return fault.Wrap(err, fault.Unprocessable, "execution", err.Error())
+	return fault.Wrap(err, fault.Unprocessable, "execution", fault.Shorten(err.Error()))
 }
 
 // Format pretty-prints an expression as Prometheus does: over several lines, unless it is very complex.
@@ -184,7 +184,7 @@ func (e *Engine) Selector(text string) ([]*labels.Matcher, error) {
 	}
 	matchers, err := e.parser.ParseMetricSelector(text)
 	if err != nil {
-		return nil, fault.Wrap(err, fault.Invalid, "invalid_selector", "invalid parameter \"match[]\": "+err.Error())
+		return nil, fault.Wrap(err, fault.Invalid, "invalid_selector", "invalid parameter \"match[]\": "+fault.Shorten(err.Error()))
 	}
 	return matchers, nil
 }

@@ -175,7 +175,7 @@ func PartOf(text string) (metric.Part, error) {
 	}
 	matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
 	if err != nil {
-		return metric.Part{}, fault.Wrap(err, fault.Invalid, "invalid_selector", err.Error())
+		return metric.Part{}, fault.Wrap(err, fault.Invalid, "invalid_selector", fault.Shorten(err.Error()))
 	}
 	list := make([]metric.Matcher, len(matchers))
 	for i, m := range matchers {

@@ -47,7 +47,7 @@ func invalidQuery(err error) error {
 	if known, ok := errors.AsType[*fault.Error](err); ok {
 		return known
 	}
-	return fault.Wrap(err, fault.Invalid, "invalid_query", "invalid parameter \"query\": "+err.Error())
+	return fault.Wrap(err, fault.Invalid, "invalid_query", "invalid parameter \"query\": "+fault.Shorten(err.Error()))
 }
 
 // countOperators returns how many tokens of a query nest or connect expressions. Tokens between braces do not count.

@@ -169,7 +169,7 @@ func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection,
 			}
 			matcher, err := labels.NewMatcher(kind, m.Name, text)
 			if err != nil {
-				return nil, fault.Wrap(err, fault.Invalid, "invalid_selector", err.Error())
+				return nil, fault.Wrap(err, fault.Invalid, "invalid_selector", fault.Shorten(err.Error()))
 			}
 			selections[i].Matchers = append(selections[i].Matchers, matcher)
 		}
