@@ -66,6 +66,7 @@ type Node struct {
 	sqlListener    net.Listener // nil without POSTGRES_PORT
 	series         *seriescache.Index
 	lender         *system.Lender
+	dashboards     *system.Account // of the lender
 	parquet        *parquet.Archive
 	tokens         *access.Tokens
 	certificate    *https.Certificate // for clients, nil for plain HTTP
@@ -114,6 +115,7 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		Observer: n.events,
 	}
 	n.lender = system.NewLender(c.Memory.LendingCapacity(), nodeMemory{n})
+	n.dashboards = n.lender.LimitedAccount(c.Memory.Dashboards.Share, c.Memory.Dashboards.Limit)
 	if n.listener, err = c.Listen(ctx); err != nil {
 		return nil, err
 	}
@@ -212,6 +214,7 @@ func (n *Node) buildServer() (err error) {
 		Series: n.series, Process: newProcess(n), Setup: n.setup,
 		BodyBytesInFlightMax: plan.RequestBodies.Limit,
 		BodyAccount:          n.lender.BufferAccount(plan.RequestBodies.Share),
+		DashboardAccount:     n.dashboards,
 	})
 	n.reloader.OnReload(func(c config.Config) error {
 		n.server.SetSlowAfter(c.SlowQuery)

@@ -155,6 +155,9 @@ type Config struct {
 	BodyBytesInFlightMax int64
 	// BodyAccount is charged with these bodies. It may be nil.
 	BodyAccount aggregate.MemoryBudget
+	// DashboardAccount is charged with decoding and storing dashboards, which must not take the share of writes. It may
+	// be nil.
+	DashboardAccount aggregate.MemoryBudget
 	// DrainWait is how long a stopping server still accepts connections while /readyz returns 503, so that load
 	// balancers can react. Zero disables the wait.
 	DrainWait time.Duration

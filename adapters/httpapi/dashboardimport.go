@@ -49,8 +49,13 @@ func (s *Server) postDashboard(x *response.Exchange, r *http.Request, _ map[stri
 	if err != nil {
 		return err
 	}
-	result, err := s.readDashboardFile(x, r)
+	memory := &dashboardMemory{account: s.config.DashboardAccount}
+	defer memory.release()
+	result, err := s.readDashboardFile(x, r, memory)
 	if err != nil {
+		return err
+	}
+	if err := memory.grow(inbound.DashboardMemoryFactor * int64(result.TextBytes())); err != nil {
 		return err
 	}
 	d := result.Dashboard
@@ -82,7 +87,9 @@ func (s *Server) postDashboard(x *response.Exchange, r *http.Request, _ map[stri
 }
 
 // readDashboardFile returns the dashboard in a request's body, with the revision 0.
-func (s *Server) readDashboardFile(x *response.Exchange, r *http.Request) (grafana.Result, error) {
+func (s *Server) readDashboardFile(
+	x *response.Exchange, r *http.Request, memory *dashboardMemory,
+) (grafana.Result, error) {
 	body, done := s.bodies.SmallBody(x, r, grafana.FileBytesMax)
 	defer done()
 	file, err := io.ReadAll(body)
@@ -91,15 +98,12 @@ func (s *Server) readDashboardFile(x *response.Exchange, r *http.Request) (grafa
 	} else if err != nil {
 		return grafana.Result{}, admission.ReadFault(err)
 	}
-	release, err := s.bodies.Borrow(grafana.DecodingBytes(file))
+	file = grafana.ToUTF8(file)
+	hasCharts, err := memory.admit(file)
 	if err != nil {
 		return grafana.Result{}, err
 	}
-	defer release()
-
-	file = grafana.ToUTF8(file)
-	var kind struct{ Charts json.RawMessage }
-	if json.Unmarshal(file, &kind) != nil || kind.Charts == nil {
+	if !hasCharts {
 		return grafana.Convert(file)
 	}
 	own := dashboardJSON{Variables: []variableJSON{}} // a file without variables replaces the stored ones, too
@@ -107,7 +111,7 @@ func (s *Server) readDashboardFile(x *response.Exchange, r *http.Request) (grafa
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&own); err != nil {
 		return grafana.Result{}, fault.Newf(fault.Invalid, "invalid_dashboard",
-			"the file has charts, but is not a dashboard that this release can read: %v", err)
+			"the file has charts, but is not a dashboard that this release can read: %s", fault.Shorten(err.Error()))
 	}
 	own.Revision = 0
 	return grafana.Result{Dashboard: own.dashboard()}, nil

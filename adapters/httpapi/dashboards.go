@@ -13,9 +13,6 @@ import (
 
 // The JSON forms of dashboards.
 type (
-	dashboardsJSON struct {
-		Dashboards []dashboardJSON `json:"dashboards"`
-	}
 	dashboardJSON struct {
 		Name      string         `json:"name"`
 		Revision  uint64         `json:"revision"`
@@ -93,17 +90,26 @@ func (j dashboardJSON) dashboard() inbound.Dashboard {
 	return d
 }
 
-func dashboardsJSONOf(all []inbound.Dashboard) dashboardsJSON {
-	j := dashboardsJSON{Dashboards: []dashboardJSON{}}
-	for _, d := range all {
-		j.Dashboards = append(j.Dashboards, dashboardJSONOf(d))
-	}
-	return j
-}
-
-// getDashboards lists all dashboards.
+// getDashboards lists all dashboards, and holds one at a time.
 func (s *Server) getDashboards(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.ports.Dashboards.Dashboards, dashboardsJSONOf)
+	ctx, cancel, err := adminContext(x, r)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	return x.StreamJSON(ctx, r, response.ShortBytes, func(t *response.Encoder) {
+		t.Buf = append(t.Buf, `{"dashboards":[`...)
+		separator := ""
+		t.Err = s.ports.Dashboards.EachDashboard(ctx, func(d inbound.Dashboard) (err error) {
+			if t.Buf, err = response.AppendValue(append(t.Buf, separator...), dashboardJSONOf(d)); err != nil {
+				return err
+			}
+			separator = ","
+			t.FlushIfFull()
+			return t.Err
+		})
+		t.Buf = append(t.Buf, "]}"...)
+	})
 }
 
 // getDashboard serves one dashboard.
@@ -133,7 +139,17 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 	body.Revision = inbound.AnyRevision
 	const example = `charts and, optionally, variables and revision, ` +
 		`such as {"charts":[{"title":"Load","questions":"metric=load&by=host"}]}`
-	err = s.readStrictJSONUpTo(x, r, &body, example, grafana.FileBytesMax)
+	text, done, err := s.readJSONBody(x, r, example, grafana.FileBytesMax)
+	if err != nil {
+		return err
+	}
+	defer done()
+	memory := dashboardMemory{account: s.config.DashboardAccount}
+	defer memory.release()
+	if _, err := memory.admit(text); err != nil {
+		return err
+	}
+	err = decodeStrictJSON(text, &body, example)
 	if body.Panels != nil || body.Dashboard != nil {
 		return fault.New(fault.Invalid, "invalid_json",
 			"the body is a Grafana dashboard; import it with POST /dashboards")

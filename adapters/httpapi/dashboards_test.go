@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
+	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -15,12 +16,13 @@ import (
 // fakeDashboards stores dashboards by name.
 type fakeDashboards map[string]inbound.Dashboard
 
-func (s fakeDashboards) Dashboards(context.Context) ([]inbound.Dashboard, error) {
-	var all []inbound.Dashboard
+func (s fakeDashboards) EachDashboard(_ context.Context, use func(inbound.Dashboard) error) error {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
-		all = append(all, s[name])
+		if err := use(s[name]); err != nil {
+			return err
+		}
 	}
-	return all, nil
+	return nil
 }
 
 func (s fakeDashboards) Dashboard(_ context.Context, name string) (inbound.Dashboard, error) {
@@ -86,4 +88,31 @@ func TestGoldenDashboards(t *testing.T) {
 	f("POST", "/dashboards", `{"groups":[]}`)
 	f("POST", "/dashboards", strings.Repeat("x", grafana.FileBytesMax+1))
 	golden(t, "dashboards.txt", tr.String())
+}
+
+func TestDashboardsAreCharged(t *testing.T) {
+	const limit = 4 << 20
+	account := system.NewLender(1<<30, nil).LimitedAccount(0, limit)
+	rg := newRig(t, func(c *Config) { c.DashboardAccount = account })
+	f := func(method, path, body string, status int, want string) {
+		t.Helper()
+		if got := rg.do(request(method, path, body)); got.Code != status || !strings.Contains(got.Body.String(), want) {
+			t.Errorf("%s %.60s: %d %.200s, want %d %q", method, body, got.Code, got.Body, status, want)
+		}
+	}
+	items := "[" + strings.Repeat("0,", 99_999) + "0]"
+	for method, path := range map[string]string{"PUT": "/dashboards/d", "POST": "/dashboards?name=d&replace=true"} {
+		f(method, path, `{"charts":[]}`, 200, "")
+		f(method, path, `{"charts":`+items+`,"charts":[]}`, 400, "has 100000 charts")
+		f(method, path, `{"charts":[],"variables":`+items+`}`, 400, "has 100000 variables")
+		f(method, path, `{"charts":[],"variables":[{"values":`+items+`}]}`, 413, "split it")
+		if err := account.Take(limit); err != nil {
+			t.Fatalf("the requests have kept memory: %v", err)
+		}
+		f(method, path, `{"charts":[]}`, 429, "try again")
+		_ = account.Take(-limit)
+	}
+	f("POST", "/dashboards?name=e", `{"panels":[`+strings.Repeat(`{"libraryPanel":{"uid":"u"}},`, 999)+`{}],`+
+		`"__elements":{"u":{"model":{"type":"stat","targets":[{"expr":"`+strings.Repeat("m", 1000)+`"}]}}}}`,
+		413, "split it")
 }

@@ -1,15 +1,12 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -225,31 +222,4 @@ func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.Re
 		return metric.RetentionPolicy{}, err
 	}
 	return j.policy()
-}
-
-// readStrictJSON decodes a JSON object into v and rejects unknown fields. what describes the object in error messages.
-func (s *Server) readStrictJSON(x *response.Exchange, r *http.Request, v any, what string) error {
-	return s.readStrictJSONUpTo(x, r, v, what, retentionBodyBytesMax)
-}
-
-// readStrictJSONUpTo is readStrictJSON with another limit on the body.
-func (s *Server) readStrictJSONUpTo(x *response.Exchange, r *http.Request, v any, what string, bytesMax int64) error {
-	if lines, err := admission.IsNDJSON(r.Header); err != nil || lines {
-		return fault.New(fault.Unsupported, "unsupported_media_type",
-			"cannot read this Content-Type here; send application/json")
-	}
-	body, done := s.bodies.SmallBody(x, r, bytesMax)
-	defer done()
-	var text bytes.Buffer
-	if _, err := text.ReadFrom(body); err != nil {
-		return fault.Wrap(err, fault.Invalid, "invalid_json",
-			fmt.Sprintf("the body is longer than %d bytes or could not be read; send an object with %s",
-				bytesMax, what))
-	}
-	decoder := json.NewDecoder(&text)
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(v); err != nil || decoder.More() {
-		return fault.Wrap(err, fault.Invalid, "invalid_json", "the body is not a JSON object with "+what)
-	}
-	return nil
 }

@@ -26,6 +26,10 @@ const (
 var ErrMemoryShort = fault.New(fault.Exhausted, "question_memory",
 	"other work uses this node's memory; try again shortly or use another node").WithRetryAfter(time.Second)
 
+// ErrNeverFits is the error of a request that an account could not cover even on an idle node.
+var ErrNeverFits = fault.New(fault.TooLarge, "body_too_large",
+	"the request needs more memory than this node can ever give it; split it, or give the node more memory")
+
 // Memory is the memory of the process in which a Lender works.
 type Memory interface {
 	// Usage returns the bytes in use, and how many of them Reclaim would certainly free.
@@ -56,10 +60,11 @@ func NewLender(capacity int64, memory Memory) *Lender {
 	return &Lender{capacity: capacity, memory: memory, borrowed: make(chan struct{}, 1)}
 }
 
-// Account is the memory of one consumer, which enforces its own upper limit.
+// Account is the memory of one consumer, which enforces its own upper limit unless the account has one.
 type Account struct {
 	lender   *Lender
 	share    int64
+	limit    int64 // 0: none
 	external bool
 	buffers  bool
 	held     atomic.Int64 // changed under the lender's lock
@@ -75,19 +80,30 @@ func (l *Lender) ExternalAccount(share int64) *Account {
 
 // BufferAccount is Account for the content of buffers, which allocate twice their size when they are full.
 func (l *Lender) BufferAccount(share int64) *Account {
-	return &Account{lender: l, share: share, buffers: true}
+	return &Account{lender: l, share: share, limit: l.capacity, buffers: true}
 }
 
-// Take implements aggregate.MemoryBudget, without blocking. Its error is ErrMemoryShort. With 0 bytes it
-// reports whether the account may keep what it has borrowed.
+// LimitedAccount is Account for a consumer that may borrow up to limit bytes in total.
+func (l *Lender) LimitedAccount(share, limit int64) *Account {
+	return &Account{lender: l, share: share, limit: limit}
+}
+
+// Take implements aggregate.MemoryBudget, without blocking. Its errors are ErrMemoryShort and ErrNeverFits. With 0
+// bytes it reports whether the account may keep what it has borrowed.
 func (a *Account) Take(bytes int64) error {
 	l := a.lender
+	if a.exceedsLimit(bytes) {
+		return ErrNeverFits
+	}
 	if (a.external || a.buffers) && a.isBorrowing(bytes) { // These grow too fast for the last measurement.
 		l.measure()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if a.isBorrowing(bytes) {
+		if a.exceedsLimit(a.held.Load() + bytes) {
+			return ErrMemoryShort
+		}
 		select {
 		case l.borrowed <- struct{}{}:
 		default:
@@ -110,6 +126,8 @@ func (a *Account) Take(bytes int64) error {
 }
 
 func (a *Account) isBorrowing(bytes int64) bool { return bytes >= 0 && a.held.Load()+bytes > a.share }
+
+func (a *Account) exceedsLimit(bytes int64) bool { return a.limit > 0 && bytes > max(a.share, a.limit) }
 
 // Run measures the memory and reclaims some when it is short, until ctx ends.
 func (l *Lender) Run(ctx context.Context, timer outbound.Timer) error {

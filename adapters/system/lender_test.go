@@ -80,3 +80,20 @@ func TestBuffersKeepMemoryFreeToDouble(t *testing.T) {
 		t.Errorf("Take(201)=%v and Take(200)=%v, want only the second to succeed", over, within)
 	}
 }
+
+func TestOnlyWhatCanFitIsToldToRetry(t *testing.T) {
+	l := NewLender(1000, nil)
+	f := func(a *Account, bytes int64, want error) {
+		t.Helper()
+		if err := a.Take(bytes); !errors.Is(err, want) {
+			t.Errorf("Take(%d)=%v, want %v", bytes, err, want)
+		}
+	}
+	f(l.BufferAccount(10), 1001, ErrNeverFits)
+	limited := l.LimitedAccount(10, 500)
+	f(limited, 501, ErrNeverFits)
+	f(limited, 1, nil)
+	f(limited, 500, ErrMemoryShort)
+	f(limited, -1, nil)
+	f(limited, 500, nil)
+}

@@ -6,9 +6,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// Dashboards implements inbound.Dashboards. Charts name metrics and tags, so only unrestricted callers see them.
-func (a *Administration) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
-	return guard(ctx, a.next.Dashboards.Dashboards)
+// EachDashboard implements inbound.Dashboards. Charts name metrics and tags, so only unrestricted callers see them.
+func (a *Administration) EachDashboard(ctx context.Context, use func(inbound.Dashboard) error) error {
+	return guardErr(ctx, func() error { return a.next.Dashboards.EachDashboard(ctx, use) })
 }
 
 // Dashboard implements inbound.Dashboards.

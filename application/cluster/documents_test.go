@@ -39,6 +39,9 @@ func TestDocumentsThroughAnyNode(t *testing.T) {
 				!bytes.Equal(got[0].Content, d.Content) {
 				t.Fatalf("%s has %v, %v, want %s", name, got, err, d.Content)
 			}
+			if sizes, err := n.documents().Sizes("note"); err != nil || sizes[d.Name] != len(d.Content) {
+				t.Fatalf("%s has the sizes %v, %v, want %d", name, sizes, err, len(d.Content))
+			}
 		}
 		stale := outbound.Document{Kind: "note", Name: "a", Revision: d.Revision, Content: []byte("late")}
 		if _, err := w.nodes[name].documents().Put(ctx, stale); fault.From(err).Code() != "document_changed" {

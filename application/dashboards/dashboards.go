@@ -3,7 +3,10 @@ package dashboards
 
 import (
 	"context"
+	"maps"
+	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -13,36 +16,72 @@ import (
 const kind = "dashboard"
 
 // Service implements inbound.Dashboards.
-type Service struct{ documents outbound.Documents }
+type Service struct {
+	documents outbound.Documents
+	memory    aggregate.MemoryBudget
+}
 
 var _ inbound.Dashboards = (*Service)(nil)
 
-// New returns a service that stores dashboards in documents.
-func New(documents outbound.Documents) *Service { return &Service{documents} }
+// New returns a service that stores dashboards in documents, and charges memory with those that it reads.
+func New(documents outbound.Documents, memory aggregate.MemoryBudget) *Service {
+	return &Service{documents: documents, memory: memory}
+}
 
-// Dashboards implements inbound.Dashboards.
-func (s *Service) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
-	if err := s.documents.Fence(ctx); err != nil {
-		return nil, err
+// EachDashboard implements inbound.Dashboards.
+func (s *Service) EachDashboard(ctx context.Context, use func(inbound.Dashboard) error) error {
+	sizes, err := s.fencedSizes(ctx)
+	if err != nil || len(sizes) == 0 {
+		return err
 	}
-	documents, err := s.documents.List(kind)
-	if err != nil {
-		return nil, err
+	if err := s.reserve(ctx, slices.Max(slices.Collect(maps.Values(sizes)))); err != nil {
+		return err
 	}
-	all := make([]inbound.Dashboard, len(documents))
-	for i, d := range documents {
-		if all[i], err = decode(d); err != nil {
-			return nil, err
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		d, err := s.read(name)
+		if fault.KindOf(err) == fault.NotFound { // removed meanwhile
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := use(d); err != nil {
+			return err
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // Dashboard implements inbound.Dashboards.
 func (s *Service) Dashboard(ctx context.Context, name string) (inbound.Dashboard, error) {
-	if err := s.documents.Fence(ctx); err != nil {
+	sizes, err := s.fencedSizes(ctx)
+	if err != nil {
 		return inbound.Dashboard{}, err
 	}
+	if err := s.reserve(ctx, sizes[name]); err != nil {
+		return inbound.Dashboard{}, err
+	}
+	return s.read(name)
+}
+
+func (s *Service) fencedSizes(ctx context.Context) (map[string]int, error) {
+	if err := s.documents.Fence(ctx); err != nil {
+		return nil, err
+	}
+	return s.documents.Sizes(kind)
+}
+
+// reserve takes the memory for a dashboard of this stored size until ctx ends.
+func (s *Service) reserve(ctx context.Context, size int) error {
+	bytes := inbound.DashboardMemoryFactor * int64(size)
+	if err := s.memory.Take(bytes); err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = s.memory.Take(-bytes) }) // releasing cannot fail
+	return nil
+}
+
+func (s *Service) read(name string) (inbound.Dashboard, error) {
 	d, err := s.documents.Get(kind, name)
 	if err != nil {
 		return inbound.Dashboard{}, err
@@ -70,7 +109,9 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 	keepsOmitted := d.Omitted == nil
 	unconditional := d.Revision == inbound.AnyRevision
 	for {
-		current, err := s.Dashboard(ctx, d.Name)
+		reading, release := context.WithCancel(ctx) // so that attempts do not add up in memory
+		current, err := s.Dashboard(reading, d.Name)
+		release()
 		if err != nil && fault.KindOf(err) != fault.NotFound {
 			return inbound.Dashboard{}, err
 		}

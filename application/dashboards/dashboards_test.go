@@ -21,7 +21,8 @@ const kind = "dashboard"
 func newService(t *testing.T) (*dashboards.Service, *outboundmock.MockDocumentsMockRecorder) {
 	t.Helper()
 	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
-	return dashboards.New(documents), documents.EXPECT()
+	documents.EXPECT().Sizes(kind).Return(map[string]int{"team": len(stored.Content)}, nil).AnyTimes()
+	return dashboards.New(documents, &budget{limit: 1 << 20}), documents.EXPECT()
 }
 
 // The stored form is released, so it is spelled out.
@@ -94,17 +95,17 @@ func TestReadsAreFenced(t *testing.T) {
 	noLeader := fault.New(fault.Unavailable, "no_leader", "no leader")
 	gomock.InOrder(
 		documents.Fence(gomock.Any()), documents.Get(kind, "team").Return(stored, nil),
-		documents.Fence(gomock.Any()), documents.List(kind).Return([]outbound.Document{stored}, nil),
+		documents.Fence(gomock.Any()), documents.Get(kind, "team").Return(stored, nil),
 		documents.Fence(gomock.Any()).Return(noLeader).Times(2),
 	)
 	if got, err := s.Dashboard(t.Context(), "team"); err != nil || !cmp.Equal(got, team) {
 		t.Errorf("Dashboard = %+v, %v, want %+v", got, err, team)
 	}
-	if got, err := s.Dashboards(t.Context()); err != nil || !cmp.Equal(got, []inbound.Dashboard{team}) {
+	if got, err := list(t.Context(), s); err != nil || !cmp.Equal(got, []inbound.Dashboard{team}) {
 		t.Errorf("Dashboards = %+v, %v, want only %+v", got, err, team)
 	}
 	_, errOne := s.Dashboard(t.Context(), "team")
-	_, errAll := s.Dashboards(t.Context())
+	_, errAll := list(t.Context(), s)
 	if !errors.Is(errOne, noLeader) || !errors.Is(errAll, noLeader) {
 		t.Errorf("without a leader: %v and %v, want %v", errOne, errAll, noLeader)
 	}

@@ -17,18 +17,11 @@ func validate(d inbound.Dashboard) error {
 		return fault.Field("version", fmt.Sprintf("is %d", d.Version),
 			fmt.Sprintf("at most %d; send the dashboard to an upgraded node", inbound.DashboardVersion))
 	}
-	if len(d.Omitted) > inbound.DashboardChartsMax {
-		return fault.Field("omitted", fmt.Sprintf("has %d panels", len(d.Omitted)),
-			fmt.Sprintf("at most %d", inbound.DashboardChartsMax))
-	}
-	return cmp.Or(validateCharts(d.Charts), validateVariables(d.Variables))
+	counts := inbound.DashboardCounts{Charts: len(d.Charts), Variables: len(d.Variables), Omitted: len(d.Omitted)}
+	return cmp.Or(counts.Check(), validateCharts(d.Charts), validateVariables(d.Variables))
 }
 
 func validateCharts(charts []inbound.Chart) error {
-	if len(charts) > inbound.DashboardChartsMax {
-		return fault.Field("charts", fmt.Sprintf("has %d charts", len(charts)),
-			fmt.Sprintf("at most %d; create another dashboard", inbound.DashboardChartsMax))
-	}
 	for i, c := range charts {
 		if len(c.Title) > inbound.ChartTitleBytesMax {
 			return fault.Field(fmt.Sprintf("charts[%d].title", i), "is too long",
@@ -54,10 +47,6 @@ var kindsWithoutLabel = []inbound.VariableKind{
 }
 
 func validateVariables(variables []inbound.Variable) error {
-	if len(variables) > inbound.DashboardVariablesMax {
-		return fault.Field("variables", fmt.Sprintf("has %d variables", len(variables)),
-			fmt.Sprintf("at most %d", inbound.DashboardVariablesMax))
-	}
 	seen := map[string]bool{}
 	for i, v := range variables {
 		field := fmt.Sprintf("variables[%d].", i)
@@ -69,7 +58,7 @@ func validateVariables(variables []inbound.Variable) error {
 		case seen[v.Name]:
 			return fault.Field(field+"name", fmt.Sprintf("repeats %q", v.Name), "a unique name")
 		case !needsLabel && !slices.Contains(kindsWithoutLabel, v.Kind):
-			return fault.Field(field+"kind", fmt.Sprintf("is %q", v.Kind),
+			return fault.Field(field+"kind", "is "+fault.Quote(string(v.Kind)),
 				"label_values, query_result, series, list or text")
 		case (needsLabel && v.Label == "") || len(v.Label) > inbound.VariableLabelBytesMax:
 			return fault.Field(field+"label", "is missing or too long",

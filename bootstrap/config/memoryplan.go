@@ -43,7 +43,7 @@ type MemoryPlan struct {
 	// These give up their cached data when memory is short.
 	QueryCache, Archive, IdleSandboxes Budget
 	// These exceed their shares only with the consent of a system.Lender.
-	Queries, Statements, Results, Sessions, RequestBodies, ScrapeBodies Budget
+	Queries, Statements, Results, Sessions, RequestBodies, ScrapeBodies, Dashboards Budget
 
 	// Headroom is for the program's code, and for what is allocated between two measurements.
 	Headroom int64
@@ -83,6 +83,7 @@ func (c Config) planMemory(machine int64) MemoryPlan {
 		ScrapeBodies: budget(32, fraction(4, 0, httpapi.BodyBytesInFlightMaxDefault)),
 		Results:      budget(1024, fraction(16, 0, resultsMemoryMax)),
 		Sessions:     budget(512, fraction(8, 0, queryMemoryMax)),
+		Dashboards:   budget(512, 3*(machine/8)),
 		Headroom:     machine / 10,
 	}
 	if !c.SQLIsolation {

@@ -30,6 +30,7 @@ var consumers = map[string]string{
 	"Statements":    "SQL processes | Rejects beyond its share",
 	"RequestBodies": "Request bodies | Rejects beyond its share",
 	"Results":       "SQL results that clients have not read yet | Slows the statement beyond its share",
+	"Dashboards":    "Dashboards that are being read or saved | Rejects beyond its share",
 	"Sessions":      "Unfetched rows and prepared statements (`POSTGRES_PORT`) | Rejects beyond its share",
 	"ScrapeBodies":  "Responses of targets | Rejects beyond its share",
 }

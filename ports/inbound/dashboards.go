@@ -1,6 +1,11 @@
 package inbound
 
-import "context"
+import (
+	"context"
+	"fmt"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
 
 // AnyRevision matches any revision of a dashboard, and a dashboard that does not exist.
 const AnyRevision = ^uint64(0)
@@ -17,6 +22,28 @@ const (
 	VariableLabelBytesMax = 256
 	VariableMatchBytesMax = 2000
 )
+
+// DashboardMemoryFactor is the memory for reading or storing a dashboard, as a multiple of its text.
+const DashboardMemoryFactor = 12
+
+// DashboardCounts are the lengths of a dashboard's lists, which a decoder can check before it builds them.
+type DashboardCounts struct{ Charts, Variables, Omitted int }
+
+// Check returns Invalid (invalid_argument) if a list exceeds its limit.
+func (c DashboardCounts) Check() error {
+	switch {
+	case c.Omitted > DashboardChartsMax:
+		return fault.Field("omitted", fmt.Sprintf("has %d panels", c.Omitted),
+			fmt.Sprintf("at most %d", DashboardChartsMax))
+	case c.Charts > DashboardChartsMax:
+		return fault.Field("charts", fmt.Sprintf("has %d charts", c.Charts),
+			fmt.Sprintf("at most %d; create another dashboard", DashboardChartsMax))
+	case c.Variables > DashboardVariablesMax:
+		return fault.Field("variables", fmt.Sprintf("has %d variables", c.Variables),
+			fmt.Sprintf("at most %d", DashboardVariablesMax))
+	}
+	return nil
+}
 
 // VariableNamePattern starts with a letter, so that $1 of label_replace and $__rate_interval are never variables.
 const VariableNamePattern = `^[A-Za-z]\w*$`
@@ -93,9 +120,10 @@ type Dashboard struct {
 
 // Dashboards stores dashboards for the whole cluster.
 type Dashboards interface {
-	// Dashboards returns all by name. It has every change that was acknowledged before the call, as Dashboard has. Both
-	// return Unavailable (no_leader) without a leader of the meta group.
-	Dashboards(ctx context.Context) ([]Dashboard, error)
+	// EachDashboard calls use with one after the other, by name, until it fails. It has every change that was
+	// acknowledged before the call, as Dashboard has. Both hold memory until ctx ends, and return Exhausted if there is
+	// none, or Unavailable (no_leader) without a leader of the meta group; use is not called then.
+	EachDashboard(ctx context.Context, use func(Dashboard) error) error
 	// Dashboard returns one of them, or NotFound (document_unknown).
 	Dashboard(ctx context.Context, name string) (Dashboard, error)
 	// SetDashboard adds a dashboard or replaces the charts of one that has this revision: 0 if there is none, or

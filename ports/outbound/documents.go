@@ -26,6 +26,8 @@ type Documents interface {
 	Get(kind, name string) (Document, error)
 	// List returns the documents of a kind by name, as Get does.
 	List(kind string) ([]Document, error)
+	// Sizes returns the length of the content of each document of a kind, by its name, without reading the content.
+	Sizes(kind string) (map[string]int, error)
 	// Changed returns a channel that is closed at the next change of any document, or of other parts of the cluster's
 	// state. To miss no change, call Changed before List, and compare revisions.
 	Changed() <-chan struct{}

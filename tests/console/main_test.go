@@ -4,6 +4,7 @@ package console
 import (
 	"flag"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
+
+// dashboardURL is what the console requests to learn whether a dashboard exists.
+var dashboardURL = regexp.MustCompile(`/dashboards/[^/.]+$`)
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -39,6 +43,9 @@ func open(t *testing.T, nodeURL string) *user {
 	u := &user{t: t, page: page, node: nodeURL}
 	t.Cleanup(func() {
 		for _, complaint := range page.Complaints() {
+			if strings.Contains(complaint, "status of 404") && dashboardURL.MatchString(complaint) {
+				continue
+			}
 			if !slices.ContainsFunc(u.expected, func(part string) bool { return strings.Contains(complaint, part) }) {
 				t.Errorf("the browser's console has %q", complaint)
 			}

@@ -106,7 +106,7 @@ func (c *converter) convertModel(model value) conversion {
 	if !isKnown {
 		return conversion{err: unsupported("the panel type %q", p.get("type").text())}
 	}
-	if p.bytes() > panelBytesMax {
+	if p.bytes()-p.get("description").bytes()-p.get("snapshotData").bytes() > panelBytesMax {
 		return conversion{err: fmt.Errorf("its options exceed %d KiB", panelBytesMax>>10)}
 	}
 	for _, step := range []func(*panel) error{c.readQueries, (*panel).setTime, (*panel).checkTransformations, convert} {

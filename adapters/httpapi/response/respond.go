@@ -53,14 +53,23 @@ func (x *Exchange) SendJSON(r *http.Request, status int, body []byte) {
 // SendValue sends a value encoded by encoding/json. It is slower than the append functions and meant for infrequent
 // responses.
 func (x *Exchange) SendValue(r *http.Request, status int, value any) error {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
+	body, err := AppendValue(nil, value)
+	if err != nil {
+		return err
+	}
+	x.SendJSON(r, status, body)
+	return nil
+}
+
+// AppendValue appends a value encoded by encoding/json.
+func AppendValue(b []byte, value any) ([]byte, error) {
+	text := bytes.NewBuffer(b)
+	encoder := json.NewEncoder(text)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(value); err != nil {
-		return fmt.Errorf("encode the response: %w", err)
+		return b, fmt.Errorf("encode the response: %w", err)
 	}
-	x.SendJSON(r, status, bytes.TrimSuffix(text.Bytes(), []byte("\n")))
-	return nil
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
 }
 
 // Send sends body, compressed if the client accepts gzip and the body is large enough.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -99,6 +100,21 @@ func (d *Documents) List(kind string) ([]outbound.Document, error) {
 	return documents, nil
 }
 
+// Sizes implements outbound.Documents.
+func (d *Documents) Sizes(kind string) (map[string]int, error) {
+	state, err := d.service.state()
+	if err != nil {
+		return nil, err
+	}
+	sizes := map[string]int{}
+	for _, stored := range state.ConfigObjects() {
+		if stored.Kind == kind {
+			sizes[stored.Name] = decompressedSize(stored.Content)
+		}
+	}
+	return sizes, nil
+}
+
 // Changed implements outbound.Documents.
 func (d *Documents) Changed() <-chan struct{} { return d.service.View.Changed() }
 
@@ -150,6 +166,15 @@ func compress(d outbound.Document) (cluster.ConfigObject, error) {
 		return cluster.ConfigObject{}, fmt.Errorf("compress a document: %w", err)
 	}
 	return cluster.ConfigObject{Kind: d.Kind, Name: d.Name, Revision: d.Revision, Content: compressed.Bytes()}, nil
+}
+
+// decompressedSize reads the length with which a gzip stream ends.
+func decompressedSize(compressed []byte) int {
+	const sizeBytes = 4
+	if len(compressed) < sizeBytes {
+		return 0
+	}
+	return int(min(binary.LittleEndian.Uint32(compressed[len(compressed)-sizeBytes:]), documentBytesMax))
 }
 
 func decompress(d cluster.ConfigObject) (outbound.Document, error) {

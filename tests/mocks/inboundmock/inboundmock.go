@@ -545,41 +545,40 @@ func (c *MockDashboardsDashboardCall) DoAndReturn(f func(context.Context, string
 	return c
 }
 
-// Dashboards mocks base method.
-func (m *MockDashboards) Dashboards(ctx context.Context) ([]inbound.Dashboard, error) {
+// EachDashboard mocks base method.
+func (m *MockDashboards) EachDashboard(ctx context.Context, use func(inbound.Dashboard) error) error {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Dashboards", ctx)
-	ret0, _ := ret[0].([]inbound.Dashboard)
-	ret1, _ := ret[1].(error)
-	return ret0, ret1
+	ret := m.ctrl.Call(m, "EachDashboard", ctx, use)
+	ret0, _ := ret[0].(error)
+	return ret0
 }
 
-// Dashboards indicates an expected call of Dashboards.
-func (mr *MockDashboardsMockRecorder) Dashboards(ctx any) *MockDashboardsDashboardsCall {
+// EachDashboard indicates an expected call of EachDashboard.
+func (mr *MockDashboardsMockRecorder) EachDashboard(ctx, use any) *MockDashboardsEachDashboardCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Dashboards", reflect.TypeOf((*MockDashboards)(nil).Dashboards), ctx)
-	return &MockDashboardsDashboardsCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "EachDashboard", reflect.TypeOf((*MockDashboards)(nil).EachDashboard), ctx, use)
+	return &MockDashboardsEachDashboardCall{Call: call}
 }
 
-// MockDashboardsDashboardsCall wrap *gomock.Call
-type MockDashboardsDashboardsCall struct {
+// MockDashboardsEachDashboardCall wrap *gomock.Call
+type MockDashboardsEachDashboardCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockDashboardsDashboardsCall) Return(arg0 []inbound.Dashboard, arg1 error) *MockDashboardsDashboardsCall {
-	c.Call = c.Call.Return(arg0, arg1)
+func (c *MockDashboardsEachDashboardCall) Return(arg0 error) *MockDashboardsEachDashboardCall {
+	c.Call = c.Call.Return(arg0)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockDashboardsDashboardsCall) Do(f func(context.Context) ([]inbound.Dashboard, error)) *MockDashboardsDashboardsCall {
+func (c *MockDashboardsEachDashboardCall) Do(f func(context.Context, func(inbound.Dashboard) error) error) *MockDashboardsEachDashboardCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockDashboardsDashboardsCall) DoAndReturn(f func(context.Context) ([]inbound.Dashboard, error)) *MockDashboardsDashboardsCall {
+func (c *MockDashboardsEachDashboardCall) DoAndReturn(f func(context.Context, func(inbound.Dashboard) error) error) *MockDashboardsEachDashboardCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -1256,6 +1256,45 @@ func (c *MockDocumentsPutCall) DoAndReturn(f func(context.Context, outbound.Docu
 	return c
 }
 
+// Sizes mocks base method.
+func (m *MockDocuments) Sizes(kind string) (map[string]int, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "Sizes", kind)
+	ret0, _ := ret[0].(map[string]int)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// Sizes indicates an expected call of Sizes.
+func (mr *MockDocumentsMockRecorder) Sizes(kind any) *MockDocumentsSizesCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Sizes", reflect.TypeOf((*MockDocuments)(nil).Sizes), kind)
+	return &MockDocumentsSizesCall{Call: call}
+}
+
+// MockDocumentsSizesCall wrap *gomock.Call
+type MockDocumentsSizesCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockDocumentsSizesCall) Return(arg0 map[string]int, arg1 error) *MockDocumentsSizesCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockDocumentsSizesCall) Do(f func(string) (map[string]int, error)) *MockDocumentsSizesCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockDocumentsSizesCall) DoAndReturn(f func(string) (map[string]int, error)) *MockDocumentsSizesCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // MockEntropy is a mock of Entropy interface.
 type MockEntropy struct {
 	ctrl     *gomock.Controller

@@ -9,7 +9,7 @@ import { Board } from "./board.js";
 import { createDashboard } from "./boardeditor.js";
 import { importDashboard } from "./boardimport.js";
 import { builtIn } from "./builtin.js";
-import { dashboardAddress, dashboardPath, savedDashboards } from "./saved.js";
+import { dashboardAddress, dashboardPath, savedDashboard, savedDashboards } from "./saved.js";
 
 // availableBuiltIn returns the built-in dashboards whose metrics exist, each with its address in the console.
 export async function availableBuiltIn(signal) {
@@ -77,7 +77,7 @@ async function find(parameters, signal) {
   if (fallback === undefined) return { dashboard: await request(dashboardPath(name), { signal }) };
   if (parameters.has("builtin")) return { dashboard: fallback };
   try {
-    return { dashboard: (await savedDashboards(signal)).find((dashboard) => dashboard.name === name) ?? fallback };
+    return { dashboard: (await savedDashboard(name, signal)) ?? fallback };
   } catch (failure) {
     if (failure.status === 403) return { dashboard: fallback };
     return { dashboard: fallback, warning: `This is the built-in one; saved ones cannot be read: ${failure.message}` };

@@ -14,12 +14,22 @@ export const dashboardAddress = (name) => `#/dashboards?${new URLSearchParams({ 
 // savedDashboards returns all of them, sorted by name.
 export const savedDashboards = async (signal) => (await request("/dashboards", { signal })).dashboards;
 
+/**
+ * savedDashboard returns one of them, or undefined if there is none of this name.
+ * @param {string} name
+ * @param {AbortSignal} [signal]
+ */
+export const savedDashboard = (name, signal) => request(dashboardPath(name), { signal }).catch((failure) => {
+  if (failure.code === "document_unknown") return undefined;
+  throw failure;
+});
+
 // updateDashboard applies edit to the latest revision of a dashboard, and returns what was stored. edit receives an
 // empty dashboard of revision 0 if there is none, and returns the fields to replace, such as charts or variables. It runs
 // again after a conflict, and throws if its change no longer applies.
 export async function updateDashboard(name, edit) {
   for (let attempt = 1; ; attempt++) {
-    const latest = (await savedDashboards()).find((d) => d.name === name) ?? { name, revision: 0, charts: [] };
+    const latest = (await savedDashboard(name)) ?? { name, revision: 0, charts: [] };
     const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
     // An older node rejects this field, and so stores no settings that its console would drop.
     if (latest.version || body.charts.some(({ questions }) => needsVersion2(questions))) body.version = 2;
