@@ -228,15 +228,16 @@ func distinctValues(columns []rawdata.Column) int {
 	return len(seen)
 }
 
-// patternStates returns the total states of the regex matchers in text, or ErrTooManyStates. It only tokenizes the
-// query, and precedes all parsing, so it also checks the length.
+// patternStates returns the total states of the regex matchers in text, or the limit that they exceed. It only
+// tokenizes the query, and precedes all parsing, so it also checks the length.
 func patternStates(text string) (states int, err error) {
 	if len(text) > QueryBytesMax {
 		return 0, ErrQueryTooLong
 	}
 	lexer := parser.Lex(text)
-	pattern := false // the next string is a pattern
-	for item := (parser.Item{}); ; {
+	pattern := false     // the next string is a pattern
+	var item parser.Item // it escapes, and as a loop variable would be allocated for each token
+	for {
 		lexer.NextItem(&item)
 		if states > StatesMax+len(text) {
 			return states, ErrTooManyStates
@@ -246,6 +247,9 @@ func patternStates(text string) (states int, err error) {
 		}
 		if pattern && item.Typ == parser.STRING {
 			if unquoted, err := strutil.Unquote(item.Val); err == nil {
+				if err := metric.CheckPatternOperators("a label matcher", unquoted); err != nil {
+					return states, err
+				}
 				states += metric.PatternStates(unquoted)
 			}
 		}

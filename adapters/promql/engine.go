@@ -184,7 +184,12 @@ func (e *Engine) Selector(text string) ([]*labels.Matcher, error) {
 	}
 	matchers, err := e.parser.ParseMetricSelector(text)
 	if err != nil {
-		return nil, fault.Wrap(err, fault.Invalid, "invalid_selector", "invalid parameter \"match[]\": "+fault.Shorten(err.Error()))
+		return nil, fault.Wrap(
+			err,
+			fault.Invalid,
+			"invalid_selector",
+			"invalid parameter \"match[]\": "+fault.Shorten(err.Error()),
+		)
 	}
 	return matchers, nil
 }

@@ -54,7 +54,8 @@ func invalidQuery(err error) error {
 func countOperators(text string) (count int) {
 	lexer := parser.Lex(text)
 	inBraces := false
-	for item := (parser.Item{}); ; {
+	var item parser.Item // it escapes, and as a loop variable would be allocated for each token
+	for {
 		lexer.NextItem(&item)
 		switch {
 		case item.Typ == parser.EOF, item.Typ == parser.ERROR:

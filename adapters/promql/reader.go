@@ -159,6 +159,9 @@ func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection,
 			case !known:
 				return nil, fault.Newf(fault.Invalid, "invalid_selector", "matcher type %d is unknown", m.Type)
 			case kind == labels.MatchRegexp, kind == labels.MatchNotRegexp:
+				if err := metric.CheckPatternOperators("label "+m.Name, text); err != nil {
+					return nil, err
+				}
 				states += metric.PatternStates(text)
 				patternBytes += len(text)
 			case kind == labels.MatchEqual && text == external.Get(m.Name):

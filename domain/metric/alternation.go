@@ -5,6 +5,9 @@ import (
 	"unicode/utf8"
 )
 
+// operatorBytes have a meaning in a pattern, besides the bar and the backslash.
+const operatorBytes = `.+*?()[]{}^$`
+
 // alternatives returns the literals of a pattern such as (web-1|web-2\.lan), which is how dashboards write the values
 // of a variable. ok is false for any more complex pattern.
 func alternatives(pattern string) (literals []string, ok bool) {
@@ -25,7 +28,7 @@ func alternatives(pattern string) (literals []string, ok bool) {
 				return nil, false
 			}
 			text = append(text, pattern[i])
-		case strings.IndexByte(`.+*?()[]{}^$`, c) >= 0:
+		case strings.IndexByte(operatorBytes, c) >= 0:
 			return nil, false
 		default:
 			text = append(text, c)

@@ -3,6 +3,7 @@ package metric_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,32 @@ func TestSlowLongPatternsAreRejected(t *testing.T) {
 		_, err := hostsMatching(pattern)
 		wantInvalid(t, pattern[:40], err)
 	}
+}
+
+func TestOnlyListsExplainManyOperators(t *testing.T) {
+	f := func(unit string, count int, want bool) {
+		t.Helper()
+		if err := metric.CheckPatternOperators("pattern", strings.Repeat(unit, count)); (err == nil) != want {
+			t.Errorf("%d times %s: %v, want accepted=%v", count, unit, err, want)
+		}
+	}
+	f("10.0.0.1|", 100_000, true)
+	f(`a\.b\.c\.d\.e\|f|`, 100_000, true)
+	f("(?:a)", 10_000, true)
+	f("|", 100_001, false)
+	f("....|", 100_000, false)
+	f(".", 50_000, false)
+	f(`\pL`, 5000, false)
+}
+
+func TestPatternsAreBoundedTogether(t *testing.T) {
+	pattern := strings.Repeat(strings.Repeat("x", 1000)+"|", 1000) + "y.*"
+	list := slices.Repeat([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}}}, 3)
+	if _, err := metric.NewSelection(list[:2]); err != nil {
+		t.Error(err)
+	}
+	_, err := metric.NewSelection(list)
+	wantInvalid(t, "three long patterns", err)
 }
 
 func TestPreparedPatternsMatchTheSame(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -145,14 +144,10 @@ func compile(m Matcher) (compiled, error) {
 // plainValues returns the values of a pattern that is only a list of literals. An empty literal also matches unset
 // tags, which only a pattern can express.
 func plainValues(patterns []string) (values []string, ok bool) {
-	if len(patterns) != 1 {
+	if len(patterns) != 1 || CheckPatternOperators("", patterns[0]) != nil {
 		return nil, false
 	}
-	pattern := patterns[0]
-	if len(pattern) > PatternBytesMax && strings.Count(pattern, "|")-strings.Count(pattern, `\|`) >= MatcherValuesMax {
-		return nil, false // too long in either form, so not worth splitting
-	}
-	values, ok = alternatives(pattern)
+	values, ok = alternatives(patterns[0])
 	// Nodes of format level 3 accept control characters in patterns, but not in values.
 	needsPattern := func(v string) bool { return checkValue("", "", v) != nil || !isBasicValue(v) }
 	return values, ok && !slices.ContainsFunc(values, needsPattern)
