@@ -100,13 +100,24 @@ func (s *State) DeleteConfigObject(kind, name string, revision uint64) error {
 
 // ErrNoConfigObject returns the error for a config object that does not exist.
 func ErrNoConfigObject(kind, name string) error {
-	return fault.Newf(fault.NotFound, "document_unknown", "there is no %s named %q", kind, name)
+	return fault.Newf(fault.NotFound, "document_unknown", "there is no %s named %s", kind, fault.Quote(name))
 }
 
 func (s *State) checkRevision(kind, name string, revision uint64) error {
 	if stored, _ := s.ConfigObject(kind, name); revision != AnyRevision && revision != stored.Revision {
 		return fault.Newf(fault.Conflict, "document_changed",
-			"the %s named %q was changed concurrently; read it again", kind, name)
+			"the %s named %s was changed concurrently; read it again", kind, fault.Quote(name))
+	}
+	return nil
+}
+
+// CheckConfigObjectName returns an error for a name or kind that cannot be stored.
+func CheckConfigObjectName(name string) error {
+	if name == "" || len(name) > ConfigObjectNameBytesMax || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, unicode.IsControl) {
+		return fault.Newf(fault.Invalid, "invalid_name",
+			"%s is not a valid config object name; expected 1 to %d bytes of text",
+			fault.Quote(name), ConfigObjectNameBytesMax)
 	}
 	return nil
 }
@@ -118,13 +129,8 @@ func checkConfigObjects(objects []ConfigObject) error {
 	}
 	all := 0
 	for _, d := range objects {
-		for _, name := range []string{d.Kind, d.Name} {
-			if name == "" || len(name) > ConfigObjectNameBytesMax || !utf8.ValidString(name) ||
-				strings.ContainsFunc(name, unicode.IsControl) {
-				return fault.Newf(fault.Invalid, "invalid_name",
-					"%q is not a valid config object name; expected 1 to %d bytes of text",
-					name, ConfigObjectNameBytesMax)
-			}
+		if err := cmp.Or(CheckConfigObjectName(d.Kind), CheckConfigObjectName(d.Name)); err != nil {
+			return err
 		}
 		if len(d.Content) > ConfigObjectBytesMax {
 			return fault.Newf(fault.Invalid, "document_too_large",

@@ -123,6 +123,9 @@ func (d *Documents) Put(ctx context.Context, document outbound.Document) (outbou
 	if err := d.check(); err != nil {
 		return outbound.Document{}, err
 	}
+	if err := cluster.CheckConfigObjectName(document.Name); err != nil { // before it is written to the Raft log
+		return outbound.Document{}, err
+	}
 	if len(document.Content) > documentBytesMax {
 		return outbound.Document{}, fault.Newf(fault.Invalid, "document_too_large",
 			"the %s named %q has %d bytes, and may have %d; split it",

@@ -43,7 +43,8 @@ func (b *Backfiller) find(ctx context.Context, req inbound.BackfillRequest) ([]*
 	}
 	if len(jobs) == 0 {
 		return nil, fault.Newf(fault.NotFound, "no_recording_rules",
-			"there are no recording rules in %q; GET /api/v1/rules has the names of files and groups", req.File)
+			"there are no recording rules in %s; GET /api/v1/rules has the names of files and groups",
+			fault.Quote(req.File))
 	}
 	return inOrderOfReads(withRelated(jobs, candidates)), nil
 }
