@@ -123,7 +123,7 @@ func atLine(line int, err error) error {
 		text = strings.Replace(wrongLine.ReplaceAllString(fault.From(err).Message(), "$1"), " at line 1, byte",
 			" at byte", 1)
 	}
-	return invalid("line %d: %s", line, text)
+	return invalid("line %d: %s", line, fault.Shorten(text))
 }
 
 // newInfluxReader reads line protocol, including the leading statements that influx_inspect writes.

@@ -244,7 +244,8 @@ func (m *moment) readWord(word string) bool {
 }
 
 func monthOf(lower string) int {
-	for end := range lower {
+	const prefixBytesMax = 16 // more than any key of months; all prefixes of a long word would take quadratic time
+	for end := range lower[:min(len(lower), prefixBytesMax)] {
 		if month := months[lower[:end]]; month > 0 {
 			if strings.HasPrefix(lower, "juil") {
 				return int(time.July)

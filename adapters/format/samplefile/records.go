@@ -21,6 +21,7 @@ const (
 type records struct {
 	objects objectFormat
 	names   []string
+	cells   []string       // of the last record, one for each name
 	at      map[string]int // by name
 	arrays  []string       // the first members that are arrays with elements
 	isHead  func() bool    // see Options
@@ -71,7 +72,7 @@ func recordsLayout(text func() (io.Reader, error), o Options) (l layout, err err
 }
 
 func newRecords(text io.Reader, names []string) *records {
-	r := &records{names: names, at: map[string]int{}}
+	r := &records{names: names, cells: make([]string, len(names)), at: map[string]int{}}
 	for i, name := range names {
 		r.at[name] = i
 	}
@@ -79,7 +80,8 @@ func newRecords(text io.Reader, names []string) *records {
 	return r
 }
 
-// next returns the members of the next record by column. If addColumns is set, new members get a column.
+// next returns the members of the next record by column, until the next call. If addColumns is set, new members get a
+// column.
 func (r *records) next(addColumns bool) ([]string, error) {
 	if err := r.objects.next(); err != nil {
 		if r.isHead != nil && r.isHead() {
@@ -87,7 +89,8 @@ func (r *records) next(addColumns bool) ([]string, error) {
 		}
 		return nil, err
 	}
-	cells := make([]string, len(r.names))
+	cells := r.cells
+	clear(cells)
 	d := json.NewDecoder(bytes.NewReader(r.objects.object))
 	d.UseNumber()
 	unknown := ""
@@ -103,6 +106,7 @@ func (r *records) next(addColumns bool) ([]string, error) {
 		}
 		cells[at] = text
 	})
+	r.cells = cells
 	if err != nil {
 		return nil, atLine(r.objects.began, err)
 	}
