@@ -195,6 +195,10 @@ test-large: # run the tests that need a size or -long, at modest sizes
 test-radosgw: # run the archive and backups against Ceph's S3 gateway (apt install radosgw ceph-mon ceph-osd)
 	$(TEST) -count=1 -timeout 30m -v ./tests/cluster -run '^TestRadosgw$$' -radosgw
 
+.PHONY: bench-wrong-input
+bench-wrong-input: # compare the time of each decoder for wrong and for valid samples
+	$(TEST) -timeout 30m -run '^$$' -bench WrongInput -benchtime 1x ./tests/decoders
+
 .PHONY: test-latency
 test-latency: # check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine
 	$(TEST) -count=1 -parallel 1 -timeout 45m -v ./tests/cluster -long \

@@ -11,12 +11,15 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/format/lineprotocol"
+	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplejson"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -56,6 +59,21 @@ func objects() decoder {
 	}
 }
 
+func objectLines() decoder {
+	d := samplejson.NewDecoder(must(seriescache.New(seriescache.Config{})), nil)
+	return func(text []byte) error {
+		d.Reset()
+		_, err := d.DecodeLines(bytes.NewReader(text))
+		return err
+	}
+}
+
+func nativeImport() decoder {
+	return func(body []byte) error {
+		return native.EachInRequest(bytes.NewReader(body), 0, func(metric.Series, []merge.Row) error { return nil })
+	}
+}
+
 func files() decoder {
 	options := samplefile.Options{Metric: "m", Zone: time.UTC, Decoders: must(samplefile.NewDecoders("ns"))}
 	return func(text []byte) error {
@@ -77,15 +95,34 @@ func files() decoder {
 }
 
 func remoteWrite(version remotewrite.Version) decoder {
-	batch := appender.NewBatch(must(appender.NewCache(seriescache.NewIndex(1 << 20))))
+	batch := newBatch()
 	d := remotewrite.NewDecoder(batch)
+	return intoBatch(batch, func(body []byte) error {
+		d.Reset()
+		return d.Decode(version, body)
+	})
+}
+
+func openTelemetry() decoder {
+	batch := newBatch()
+	d := otlp.NewDecoder(batch)
+	return intoBatch(batch, func(body []byte) error {
+		return d.Decode(bytes.Clone(body), bytes.HasPrefix(body, []byte("{")), time.Unix(7200, 0))
+	})
+}
+
+func newBatch() *appender.Batch {
+	return appender.NewBatch(must(appender.NewCache(seriescache.NewIndex(1 << 20))))
+}
+
+// intoBatch completes a decoder that adds to batch.
+func intoBatch(batch *appender.Batch, decode decoder) decoder {
 	return func(body []byte) error {
 		batch.Reset()
-		d.Reset()
 		batch.Begin(time.Unix(7200, 0), metric.Part{}, func(r inbound.RecordRequest) (inbound.RecordReply, error) {
 			return inbound.RecordReply{Stored: len(r.Observations)}, nil
 		})
-		err := d.Decode(version, body)
+		err := decode(body)
 		_, rejection := batch.Rejected()
 		return cmp.Or(err, rejection)
 	}
