@@ -141,7 +141,7 @@ test-long: cover test-suites test-cluster test-slow test-discovery # run the uni
 # The packages whose tests do less with -short. .ci/run runs SUITES in full and SLOW with -short, and .ci/long runs SLOW
 # in full.
 SUITES = ./tests/e2e ./tests/postgres ./tests/releases ./bootstrap ./tests/hostile/links ./tests/wire ./adapters/promconfig/plugins ./adapters/storage/memory ./tests/arch ./tests/sim
-SLOW = ./adapters/storage/duckdb ./tests/console ./tests/promql ./tests/hostile ./adapters/parquet
+SLOW = ./adapters/storage/duckdb ./tests/console ./tests/promql ./tests/hostile ./tests/decoders ./adapters/parquet
 # test-short runs what make test leaves out of the packages that no other step of .ci/run covers.
 REMAINING = $(filter-out $(OWN_TARGET) $(SUITES) ./tests/cluster ./tests/model ./domain/% ./application/%,$(PACKAGES))
 WITH_HEAVY = $(patsubst %/,%,$(dir $(shell grep -rlw --include='*_test.go' $(addprefix -e ,$(HEAVY)) .)))

@@ -53,13 +53,16 @@ func (v variant) with(cell int, text string) variant {
 
 func (f format) valid() variant { return variant{f, f.separators[0]} }
 
-// wrong has each mistake in each cell, and a random byte, on one line and on many.
+// wrong has each mistake in each cell, and a random byte, on one line and on many. With -short, it has a quarter.
 func (f format) wrong(seed uint64) iter.Seq[variant] {
 	return func(yield func(variant) bool) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for i, cell := range f.cells {
 			damaged := slices.Insert([]byte(cell), random.IntN(len(cell)+1), byte(random.IntN(256)))
 			for _, mistake := range append([]string{string(damaged)}, mistakes...) {
+				if testing.Short() && random.IntN(4) > 0 {
+					continue
+				}
 				for _, separator := range f.separators {
 					if !yield(variant{f, separator}.with(i, mistake)) {
 						return
