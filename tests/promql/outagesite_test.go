@@ -38,6 +38,7 @@ type site struct {
 	valuesOf func(senders.Sample) map[string]float64 // by metric
 	// queryTime passes between a query and its result.
 	queryTime time.Duration
+	onNotify  func([]rule.Alert) // may be nil
 
 	mu struct {
 		sync.Mutex
@@ -132,8 +133,11 @@ func (s *site) Leader(shard.ID) cluster.NodeID {
 func (s *site) Notify(_ rule.Group, _ time.Time, alerts []rule.Alert) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.onNotify != nil {
+		s.onNotify(alerts)
+	}
 	for _, a := range alerts {
-		name := strings.TrimSpace(a.Labels["alertname"] + " " + a.Labels["host"])
+		name := nameAndHost(a)
 		switch isKnown := a.FiredAt.Equal(s.mu.firedAt[name]); {
 		case a.State == rule.Firing && !isKnown:
 			s.mu.firedAt[name] = a.FiredAt
@@ -142,6 +146,20 @@ func (s *site) Notify(_ rule.Group, _ time.Time, alerts []rule.Alert) {
 			s.mu.resolved[name] = a.ResolvedAt
 		}
 	}
+}
+
+func nameAndHost(a rule.Alert) string {
+	return strings.TrimSpace(a.Labels["alertname"] + " " + a.Labels["host"])
+}
+
+// valueAt returns the result of an expression without labels, or -1 if it has none.
+func (s *site) valueAt(expression string, at time.Time) float64 {
+	query := vectors(promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute}), s.store)
+	result, err := query(s.t.Context(), expression+" or vector(-1)", at)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return result[0].F
 }
 
 func (*site) Evaluated(rule.GroupStatus) {}

@@ -1,0 +1,175 @@
+package promql
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+var (
+	outagesFlag     = flag.Uint64("outages", 60, "how many seeded outages TestPagesAgreeWithHindsight runs")
+	firstOutageFlag = flag.Uint64("first-outage", 0, "the seed of the first one")
+)
+
+// TestPagesAgreeWithHindsight compares what is notified and recorded around an outage with the same rules over all
+// samples that eventually arrive. Errors that also occur without the outage do not count.
+func TestPagesAgreeWithHindsight(t *testing.T) {
+	t.Parallel()
+	count := *outagesFlag
+	if testing.Short() {
+		count = 6
+	}
+	buffered, mixed := &score{t: t}, &score{t: t}
+	for n := *firstOutageFlag; n < *firstOutageFlag+count; n++ {
+		var runs traces
+		for kind := range runs {
+			synctest.Test(t, func(t *testing.T) { runs[kind] = newIncident(n).trace(t, runKind(kind)) })
+		}
+		if runs[actual].isBuffered {
+			buffered.add(runs)
+		} else {
+			mixed.add(runs)
+		}
+	}
+	t.Log("senders with buffers: ", buffered)
+	t.Log("some without buffers: ", mixed)
+	buffered.check(0.4, 0.02)
+	mixed.check(0.4, 0.03)
+}
+
+// period is when an alert was notified as firing, in seconds after the outage.
+type period struct{ from, until float64 }
+
+// during returns the firings of an alert that overlap a period.
+func (tr *trace) during(name string, from, until float64) []period {
+	return slices.DeleteFunc(slices.Clone(tr.firings[name]), func(p period) bool {
+		return p.from >= until || p.until <= from
+	})
+}
+
+// score counts the errors of many outages.
+type score struct {
+	t *testing.T
+
+	pages, missed, late, brief             int
+	falsePages, falseResolutions, repeated int
+	results, wrongResults                  int
+	delays                                 []float64
+	unpushedDelay                          float64 // the longest, of the Watchdog and of a rule without pushed series
+}
+
+func (s *score) String() string {
+	slices.Sort(s.delays)
+	if len(s.delays) == 0 {
+		return "no pages"
+	}
+	return fmt.Sprintf("%d true pages, %d missed, %d late, %d too brief, %d repeated; %d false pages, "+
+		"%d false resolutions; median delay %.0f s, longest %.0f s, without pushed series %.0f s; %d of %d results wrong",
+		s.pages, s.missed, s.late, s.brief, s.repeated, s.falsePages, s.falseResolutions,
+		s.delays[len(s.delays)/2], slices.Max(s.delays), s.unpushedDelay, s.wrongResults, s.results)
+}
+
+// check takes the fractions of the true pages that may be missed, and false.
+func (s *score) check(missedMax, falseMax float64) {
+	s.t.Helper()
+	exceeds := func(count int, fraction float64) bool { return float64(count) > math.Ceil(fraction*float64(s.pages)) }
+	if exceeds(s.missed+s.late+s.brief, missedMax) || exceeds(s.falsePages+s.repeated, falseMax) ||
+		s.falseResolutions > 0 || s.unpushedDelay > 2 {
+		s.t.Error("too many errors: ", s)
+	}
+}
+
+func (s *score) add(runs traces) {
+	got := runs[actual]
+	for name, firings := range runs[hindsight].firings {
+		for _, p := range firings {
+			s.addExpected(runs, name, p)
+		}
+	}
+	for name := range got.firings {
+		s.addSent(runs, name)
+	}
+	previous := 0.
+	for _, beat := range got.heartbeats {
+		s.unpushedDelay = max(s.unpushedDelay, beat-previous-got.interval.Seconds())
+		previous = beat
+	}
+	for i, value := range got.recorded {
+		s.results++
+		if math.Abs(value-runs[hindsight].recorded[i]) > usualTraffic/5 {
+			s.note(&s.wrongResults, "wrong result", runs, fmt.Sprint(i))
+		}
+	}
+}
+
+// addExpected looks for the page of a firing in hindsight.
+func (s *score) addExpected(runs traces, name string, p period) {
+	got := runs[actual]
+	due := max(p.from, got.since(got.groups[0].Next(got.until)))
+	if p.from < got.since(got.from) || p.until < due+1 || due > 180 ||
+		len(runs[lossless].during(name, due+1, p.until-1)) == 0 ||
+		len(runs[undisturbed].during(name, due+1, p.until+got.interval.Seconds())) == 0 {
+		return
+	}
+	s.pages++
+	sent := slices.DeleteFunc(got.during(name, due+1, math.Inf(1)), func(p period) bool { return p.until-p.from <= 1 })
+	if len(sent) == 0 {
+		s.note(&s.missed, "missed", runs, name)
+		return
+	}
+	delay := max(0, sent[0].from-due)
+	s.delays = append(s.delays, delay)
+	if name == "Unpushed" {
+		s.unpushedDelay = max(s.unpushedDelay, delay)
+	}
+	const groupWait = 29 // a router drops shorter firings
+	if delay > got.delayMax() {
+		s.note(&s.late, "late", runs, name)
+	} else if sent[0].until-sent[0].from < groupWait && p.until-due >= groupWait {
+		s.note(&s.brief, "too brief", runs, name)
+	}
+}
+
+// addSent looks for the reason of each page and resolution of an alert.
+func (s *score) addSent(runs traces, name string) {
+	got := runs[actual]
+	step, end := got.interval.Seconds(), got.since(got.end)
+	truths := []*trace{runs[lossless], runs[undisturbed]}
+	if _, host, _ := strings.Cut(name, " "); slices.Contains(got.dead, host) { // It took its buffer along.
+		truths = append(truths, runs[hindsight])
+	}
+	for i, p := range got.firings[name] {
+		earliest := max(p.from-got.delayMax(), -step)
+		if got.times > 1 {
+			earliest = got.since(got.outages[0].Until) - 30 - step
+		}
+		isTrue, continues, firingsMax := false, true, 0
+		for _, truth := range truths {
+			isTrue = isTrue || len(truth.during(name, earliest, p.from+step+1)) > 0
+			continues = continues && len(truth.during(name, p.until+1, p.until-1)) > 0
+			firingsMax = max(firingsMax, len(truth.firings[name]))
+		}
+		switch {
+		case p.from < 0 || p.from >= end-step:
+		case !isTrue:
+			s.note(&s.falsePages, "false page", runs, name)
+		case i >= firingsMax:
+			s.note(&s.repeated, "repeated", runs, name)
+		}
+		if continues && p.until >= 0 && p.until < end {
+			s.note(&s.falseResolutions, "false resolution", runs, name)
+		}
+	}
+}
+
+func (s *score) note(count *int, what string, runs traces, name string) {
+	*count++
+	got := runs[actual]
+	s.t.Logf("seed %d (%s from %.0f, every %v): %s: %s %.0f; in hindsight %.0f, without the outage %.0f",
+		got.seed, got.name, got.since(got.from), got.interval, what, name,
+		got.firings[name], runs[hindsight].firings[name], runs[undisturbed].firings[name])
+}
