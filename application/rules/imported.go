@@ -41,7 +41,7 @@ func (v *evaluation) findImported(ctx context.Context, first int) error {
 	}
 	v.imported = map[string]bool{}
 	for part := range slices.Chunk(selectors, rawdata.SelectorsMax) {
-		err := v.selectSeries(ctx, part, func(_ int, s rawdata.Series) {
+		err := selectSeries(ctx, v.config.Queries, part, func(_ int, s rawdata.Series) {
 			values := valuesOf(s)
 			v.imported[s.Series.Key()] = !metric.IsStale(values[len(values)-1])
 		})

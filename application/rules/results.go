@@ -76,7 +76,7 @@ func (v *evaluation) preferStored(ctx context.Context, first int, outcomes []out
 	if len(selectors) == 0 {
 		return nil
 	}
-	err = v.selectSeries(ctx, selectors, func(i int, s rawdata.Series) {
+	err = selectSeries(ctx, v.config.Queries, selectors, func(i int, s rawdata.Series) {
 		samples := outcomes[of[i]].samples
 		k := slices.IndexFunc(samples, func(r rule.Sample) bool { return r.Series.Key() == s.Series.Key() })
 		if values := valuesOf(s); k >= 0 && !metric.IsStale(values[0]) {

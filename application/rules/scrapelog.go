@@ -2,92 +2,37 @@ package rules
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
-
-const (
-	// openGapGrace is how long a gap stays open without any sign of its target while the cluster is up. After that the
-	// target counts as removed, since a target that is removed during an outage gets no stale marker.
-	openGapGrace = 2 * time.Minute
-	// lateMax is the delay from which an evaluation indicates an outage, unless its interval is shorter.
-	lateMax = time.Minute
-	// logLookback is how far before a time the last scrape of a target is searched, unless there was an outage.
-	logLookback = 15 * time.Minute
-)
-
-// downtime is the last period in which a group's evaluations were due but did not run, or in which some targets had no
-// node to scrape them. The zero value means none.
-type downtime struct{ from, until time.Time }
-
-// isLate reports whether an evaluation for at that starts now indicates an outage.
-func isLate(g *rule.Group, at, now time.Time) bool { return now.Sub(at) > min(g.Interval, lateMax) }
-
-// observe returns the downtime given that the evaluation for at starts now. last is the previous evaluation.
-func (d downtime) observe(g *rule.Group, last, at, now time.Time) downtime {
-	// A group that is always late must not extend its downtime, or open gaps would never end.
-	if !isLate(g, at, now) || at.Sub(d.until) <= openGapGrace {
-		return d
-	}
-	return downtime{from: last, until: now}
-}
-
-// extend returns the downtime given that it lasts until now. last is the previous evaluation.
-func (d downtime) extend(last, now time.Time) downtime {
-	if last.IsZero() {
-		last = now
-	}
-	if last.Sub(d.until) > openGapGrace {
-		d.from = last
-	}
-	d.until = now
-	return d
-}
 
 // downtimeAt returns the downtime of a group as of an evaluation that begins now.
-func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time) downtime {
+func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time) hold.Downtime {
 	now := e.config.Clock.Now()
 	if e.config.Ownership.Unassigned(ownership.Target) {
-		return before.down.extend(before.last, now)
+		return before.down.Extend(before.last, now)
 	}
-	return before.down.observe(g, before.last, at, now)
-}
-
-// end returns when an open gap ends, unless its target is scraped again before.
-func (d downtime) end(gap target.Gap) time.Time {
-	grace := 2*gap.Interval + openGapGrace
-	end := gap.Until.Add(grace)
-	if end.After(d.from) && d.until.After(gap.Until) {
-		return d.until.Add(grace)
-	}
-	return end
-}
-
-// oldest returns how far back the scrape log matters at a time.
-func (d downtime) oldest(at time.Time) time.Time {
-	if !d.from.IsZero() && d.from.Before(at) && at.Sub(d.until) < logLookback {
-		at = d.from
-	}
-	return at.Add(-logLookback)
+	return before.down.Observe(g, before.last, at, now)
 }
 
 // scrapeGaps returns the gaps that may matter at a time. It has an entry for each target.
-func (e *Evaluator) scrapeGaps(
-	ctx context.Context, at time.Time, down downtime,
-) (map[target.Identity][]target.Gap, error) {
+func (h *holder) scrapeGaps(ctx context.Context, at time.Time) (map[target.Identity][]target.Gap, error) {
 	name, err := metric.New(metric.ScrapeLogName)
 	if err != nil {
 		return nil, err
 	}
 	// All recent entries are needed, and the newest one of the periods before and after them.
-	now := e.config.Clock.Now()
-	bounds := []time.Time{down.oldest(at), at.Add(-rule.GapEffectMax - lateMax), at, now}
+	now := h.clock.Now()
+	bounds := []time.Time{h.down.Oldest(at), at.Add(-rule.GapEffectMax - hold.LateMax), at, now}
 	var selectors []rawdata.Selector
 	for i := 1; i < len(bounds) && bounds[i].Sub(bounds[i-1]) >= time.Millisecond; i++ {
 		from, to := metric.Timestamp(bounds[i-1].UnixMicro()+1), metric.Timestamp(bounds[i].UnixMicro())
@@ -98,7 +43,7 @@ func (e *Evaluator) scrapeGaps(
 		selectors = append(selectors, rawdata.Selector{Metric: name, Range: times, Newest: i != 2})
 	}
 	logs := map[target.Identity][]target.LogEntry{}
-	err = e.selectSeries(ctx, selectors, func(_ int, s rawdata.Series) {
+	err = selectSeries(ctx, h.queries, selectors, func(_ int, s rawdata.Series) {
 		id := target.IdentityOf(s.Series.Tags())
 		for _, column := range s.Columns {
 			for k, value := range column.Values() {
@@ -111,10 +56,67 @@ func (e *Evaluator) scrapeGaps(
 		gaps[id] = nil
 		for _, gap := range target.Gaps(log, now) {
 			if gap.Open {
-				gap.Until = down.end(gap)
+				gap.Until = h.down.End(gap)
 			}
 			gaps[id] = append(gaps[id], gap)
 		}
 	}
 	return gaps, err
+}
+
+// sourcesOf returns the sources of an input. It looks them up only if some target has a gap that would distort it.
+func (h *holder) sourcesOf(ctx context.Context, in rule.Input) (s hold.Sources, err error) {
+	at := h.readTime(in.Offset)
+	all, err := h.gapsAt(ctx, in.Offset)
+	if err != nil {
+		return s, err
+	}
+	distorting := map[target.Identity]time.Time{}
+	since := metric.Timestamp(h.down.Oldest(at).UnixMicro())
+	for id, gaps := range all {
+		if i := slices.IndexFunc(gaps, func(gap target.Gap) bool { return in.DistortedBy(gap, at) }); i >= 0 {
+			distorting[id] = gaps[i].From
+			if gaps[i].From.IsZero() { // The target's series may have ended at any time.
+				since = 0
+			}
+		}
+	}
+	if len(distorting) == 0 {
+		return s, nil
+	}
+	jobs, err := h.tagValues(ctx, in, target.JobTag, since)
+	if err != nil {
+		return s, err
+	}
+	instances, err := h.tagValues(ctx, in, target.InstanceTag, since)
+	return hold.NewSources(jobs, instances, distorting), err
+}
+
+// gapsAt returns the gaps that may matter to inputs with an offset.
+func (h *holder) gapsAt(ctx context.Context, offset time.Duration) (map[target.Identity][]target.Gap, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if gaps, known := h.mu.gaps[offset]; known {
+		return gaps, nil
+	}
+	gaps, err := h.scrapeGaps(ctx, h.readTime(offset))
+	if err == nil {
+		h.mu.gaps[offset] = gaps
+	}
+	return gaps, err
+}
+
+// tagValues returns the values of a tag in those series of an input that have a sample since a time.
+func (h *holder) tagValues(ctx context.Context, in rule.Input, key string, since metric.Timestamp) ([]string, error) {
+	listing, err := metric.NewListing(metric.ListingSpec{
+		Kind: metric.ListTagValues, Metric: in.Metric, Names: in.Names, Matchers: in.Tags, Key: key,
+		Since: since, Limit: metric.ListingMax,
+	})
+	if err != nil {
+		return nil, err
+	}
+	// Alerts must not wait for the archive, and series that ended so long ago distort none.
+	listing = listing.Needing(metric.Timestamp(h.down.Oldest(h.readTime(in.Offset)).UnixMicro()), metric.TimestampMax)
+	listed, err := h.queries.ListSeries(ctx, inbound.ListRequest{Listing: listing})
+	return listed.Items, err
 }

@@ -50,8 +50,8 @@ func (e *Evaluator) deleteFuture(ctx context.Context, now time.Time) error {
 	}
 	found := false
 	future := rawdata.Selector{Metric: name, Range: times, Newest: true}
-	if err := e.selectSeries(ctx, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true }); err != nil ||
-		!found {
+	err = selectSeries(ctx, e.config.Queries, []rawdata.Selector{future}, func(int, rawdata.Series) { found = true })
+	if err != nil || !found {
 		return err
 	}
 	_, err = e.config.Deleter.Delete(ctx, outbound.Deletion{Metric: name, Range: times})
@@ -76,18 +76,19 @@ func (e *Evaluator) read(
 		return err
 	}
 	selector := rawdata.Selector{Metric: of, Matchers: matchers, Range: times, Newest: newest}
-	return e.selectSeries(ctx, []rawdata.Selector{selector}, func(_ int, s rawdata.Series) { use(s) })
+	return selectSeries(ctx, e.config.Queries, []rawdata.Selector{selector},
+		func(_ int, s rawdata.Series) { use(s) })
 }
 
 // selectSeries calls use for each series that the selectors match, with the index of the selector.
-func (e *Evaluator) selectSeries(
-	ctx context.Context, selectors []rawdata.Selector, use func(i int, s rawdata.Series),
+func selectSeries(
+	ctx context.Context, queries inbound.Queries, selectors []rawdata.Selector, use func(i int, s rawdata.Series),
 ) error {
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return err
 	}
-	result, release, err := e.config.Queries.Samples(ctx, inbound.SamplesRequest{Query: query})
+	result, release, err := queries.Samples(ctx, inbound.SamplesRequest{Query: query})
 	if err != nil {
 		return err
 	}

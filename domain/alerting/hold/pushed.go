@@ -1,0 +1,134 @@
+package hold
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+// Pushed finds the pushed series that feed an alert. The zero value has none.
+type Pushed struct {
+	tags    map[metric.Tag]bool // of all series that the rule reads
+	metrics []pushedMetric
+}
+
+// pushedMetric has the series of one metric and selector.
+type pushedMetric struct {
+	keys    map[string]bool // of their tags
+	missing seriesIndex     // those that are not present, the worst first
+	back    seriesIndex
+}
+
+// seriesIndex has series under each of their tags, and under the zero tag.
+type seriesIndex map[metric.Tag][]seriesPresence
+
+// first returns the first series with all of these tags, or the zero value.
+func (index seriesIndex) first(required []metric.Tag) seriesPresence {
+	candidates := index[metric.Tag{}]
+	for _, tag := range required {
+		if len(index[tag]) < len(candidates) {
+			candidates = index[tag]
+		}
+	}
+	for _, s := range candidates {
+		if hasAll(s.tags, required) {
+			return s
+		}
+	}
+	return seriesPresence{}
+}
+
+type seriesPresence struct {
+	tags     metric.Tags
+	presence presence
+	isBack   bool // it shows that its client has returned
+}
+
+// Window is what an evaluation reads of an input.
+type Window struct {
+	Outage Outage
+	Range  time.Duration
+	// Start is the time that the input read in the last evaluation before the outage, and End the one that it reads now.
+	Start, End time.Time
+}
+
+// Add adds the series of one metric that an input selects.
+func (p *Pushed) Add(w Window, series []*History) {
+	var list []seriesPresence
+	for _, s := range series {
+		p.addTags(s.Tags)
+		if s.IsScraped || s.hasEnded(w.Start) {
+			continue
+		}
+		state := s.presenceIn(w.Range, w.End, w.Outage)
+		isBack := state < quiet && (s.isFrequent() || s.last.After(w.Outage.Until))
+		list = append(list, seriesPresence{tags: s.Tags, presence: state, isBack: isBack})
+	}
+	p.addMetric(list)
+}
+
+// IsEmpty reports whether no client pushes any of the series.
+func (p *Pushed) IsEmpty() bool { return len(p.metrics) == 0 }
+
+// Awaits reports whether a series that feeds an alert has not returned.
+func (p *Pushed) Awaits(labels map[string]string) bool { return p.presenceOf(labels) >= quiet }
+
+func (p *Pushed) addTags(tags metric.Tags) {
+	if p.tags == nil {
+		p.tags = map[metric.Tag]bool{}
+	}
+	for _, tag := range tags.All() {
+		p.tags[tag] = true
+	}
+}
+
+func (p *Pushed) addMetric(list []seriesPresence) {
+	if len(list) == 0 {
+		return
+	}
+	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
+	m := pushedMetric{keys: map[string]bool{}, missing: seriesIndex{}, back: seriesIndex{}}
+	for _, s := range list {
+		for _, tag := range append(s.tags.All(), metric.Tag{}) {
+			m.keys[tag.Key] = true
+			if s.isBack {
+				m.back[tag] = append(m.back[tag], s)
+			}
+			if s.presence != present {
+				m.missing[tag] = append(m.missing[tag], s)
+			}
+		}
+	}
+	p.metrics = append(p.metrics, m)
+}
+
+// presenceOf returns the worst presence of the series that feed an alert. As in Sources.gapOf, a label that names some
+// series excludes the others.
+func (p *Pushed) presenceOf(labels map[string]string) presence {
+	worst, isBack := present, false
+	for _, m := range p.metrics {
+		var required []metric.Tag
+		for key, value := range labels {
+			if tag := (metric.Tag{Key: key, Value: value}); m.keys[key] && p.tags[tag] {
+				required = append(required, tag)
+			}
+		}
+		worst = max(worst, m.missing.first(required).presence)
+		isBack = isBack || m.back.first(required).isBack
+	}
+	if worst == quiet && isBack { // A rare event must not mute its host.
+		return resumed
+	}
+	return worst
+}
+
+func hasAll(tags metric.Tags, required []metric.Tag) bool {
+	for _, tag := range required {
+		if value, _ := tags.Get(tag.Key); value != tag.Value {
+			return false
+		}
+	}
+	return true
+}
