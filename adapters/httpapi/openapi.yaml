@@ -587,6 +587,8 @@ paths:
           that, and `difference` a subtraction. Absent for counts, products, and quotients other than a sum by its
           count.
         - `whole`: the value of 100% for a quotient of series that is no average: 1, or 100 if it is multiplied by that.
+        - `monotonic`: the comparisons with a threshold that missing samples cannot make true: `above` one of at least
+          zero, `aboveNegative`, and `below`. Absent for a condition.
       security: *agents
       parameters: [*expression]
       responses: *promResponses

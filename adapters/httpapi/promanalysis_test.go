@@ -20,8 +20,10 @@ func TestAnalyzeQuery(t *testing.T) {
 		if err := json.Unmarshal([]byte("{"+fields+"}"), &want); err != nil {
 			t.Fatal(err)
 		}
-		if want["unit"] == nil {
-			delete(got.Data, "unit") // nearly every expression has one
+		for _, common := range []string{"unit", "monotonic"} { // nearly every expression has them
+			if want[common] == nil {
+				delete(got.Data, common)
+			}
 		}
 		if !reflect.DeepEqual(got.Data, want) {
 			t.Errorf("%s: got %s, want %v", query, body, want)
@@ -41,6 +43,10 @@ func TestAnalyzeQuery(t *testing.T) {
 	f(`count(a == 0)`, `"filters":true`)
 	f(`last_over_time((a == 0)[1m:])`, `"filters":true,"range":60`)
 	f(`vector(scalar(a > 0))`, ``)
+	f(`a > 5 * 1024`, `"operator":">","filters":true,"comparison":{"expr":"a","operator":">","threshold":5120}`)
+	f(`8 * sum(a)`, `"operator":"*","monotonic":{"above":true}`)
+	f(`max(a)`, `"monotonic":{"above":true,"aboveNegative":true}`)
+	f(`min(a)`, `"monotonic":{"below":true}`)
 	f(`a > b`, `"operator":">","filters":true`)
 	f(`a < Inf`, `"operator":"<","filters":true`)
 	f(`(a/b >= (-1.5e-3))`,

@@ -16,7 +16,7 @@ type Analysis struct {
 	Operator string
 	// Filters reports whether it is a condition, which has a result only while something holds.
 	Filters bool
-	// Comparison is nil unless its outermost operator filters series by a finite number.
+	// Comparison is nil unless its outermost operator filters series by a finite constant.
 	Comparison *Comparison
 	// Range is the shortest time that one of its ranges covers in an evaluation, or 0 if it has none.
 	Range time.Duration
@@ -32,6 +32,8 @@ type Analysis struct {
 	Unit Unit
 	// Whole is the value of 100% if it is a quotient of series, and otherwise 0.
 	Whole float64
+	// Monotonic is zero for a condition, which has its threshold already.
+	Monotonic Monotonic
 }
 
 // Comparison is a condition of the form Expression Operator Threshold.
@@ -53,6 +55,9 @@ func (e *Engine) Analyze(text string) (Analysis, error) {
 		Range: shortestRange(expression), ChangeRanges: changeRanges(expression), TotalRanges: totalRanges(expression),
 		UsesStartOrEnd: slices.ContainsFunc(nodes, usesStartOrEnd), Sorts: slices.ContainsFunc(nodes, sortsSeries),
 		Whole: wholeOf(expression),
+	}
+	if !a.Filters {
+		a.Monotonic = monotonicOf(expression)
 	}
 	if binary, ok := unwrapParentheses(expression).(*parser.BinaryExpr); ok {
 		a.Operator, a.Comparison = binary.Op.String(), comparisonOf(binary)
@@ -114,15 +119,19 @@ func comparisonOf(e *parser.BinaryExpr) *Comparison {
 	if !e.Op.IsComparisonOperator() || e.ReturnBool {
 		return nil
 	}
-	compared, operator, limit := e.LHS, e.Op.String(), e.RHS
-	if compared.Type() == parser.ValueTypeScalar {
-		compared, operator, limit = limit, mirroredComparisons[operator], compared
-	}
-	number, ok := unwrapParentheses(limit).(*parser.NumberLiteral)
-	if !ok || math.IsNaN(number.Val) || math.IsInf(number.Val, 0) {
+	compared, number, ok := splitConstant(e)
+	if !ok || math.IsNaN(number) || math.IsInf(number, 0) {
 		return nil
 	}
-	return &Comparison{Expression: compared.String(), Operator: operator, Threshold: number.Val}
+	return &Comparison{Expression: compared.String(), Operator: operatorAfter(compared, e), Threshold: number}
+}
+
+// operatorAfter returns the operator of a comparison as it reads with this operand first.
+func operatorAfter(first parser.Expr, e *parser.BinaryExpr) string {
+	if first == e.LHS {
+		return e.Op.String()
+	}
+	return mirroredComparisons[e.Op.String()]
 }
 
 // shortestRange takes a subquery to cover its own range, or that of its expression if that is longer.

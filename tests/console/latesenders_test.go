@@ -109,8 +109,9 @@ func (u *user) rulesOn(function string, kind senders.Kind, interval time.Duratio
 	if !strings.HasPrefix(function, "series_each") {
 		chart += "&by=host"
 	}
-	u.script(fmt.Sprintf(
-		"window.watched = null; chartrule.watchedOf(query.read(%q)).then((w) => { window.watched = w; })", chart))
+	u.script(fmt.Sprintf(`window.watched = null; chartrule.watchedOf(query.read(%q)).then(async (w) => {
+		window.watched = { ...w, monotonic: (await analysis.analyze(w.expr)).monotonic };
+	})`, chart))
 	u.await("watched !== null")
 	for _, side := range []struct {
 		operator, lasting, once string
@@ -187,6 +188,7 @@ func TestRulesTolerateLateSenders(t *testing.T) {
 	u.visit("#/explore")
 	for _, file := range []string{
 		"query/query", "query/functions", "query/translate", "alerts/chartrule", "alerts/chartcondition",
+		"promql/analysis",
 	} {
 		u.module(file)
 	}

@@ -25,6 +25,12 @@ type (
 		Sorts          bool            `json:"sorts,omitempty"`
 		Unit           unitJSON        `json:"unit,omitzero"`
 		Whole          float64         `json:"whole,omitempty"`
+		Monotonic      monotonicJSON   `json:"monotonic,omitzero"`
+	}
+	monotonicJSON struct {
+		Above         bool `json:"above,omitempty"`
+		AboveNegative bool `json:"aboveNegative,omitempty"`
+		Below         bool `json:"below,omitempty"`
 	}
 	unitJSON struct {
 		Metrics    []string `json:"metrics,omitempty"`
@@ -54,6 +60,7 @@ func (a *API) analyze(x *response.Exchange, r *http.Request, _ map[string]string
 		Comparison: (*comparisonJSON)(found.Comparison), Range: found.Range.Seconds(),
 		ChangeRanges: inSeconds(found.ChangeRanges), TotalRanges: inSeconds(found.TotalRanges),
 		UsesStartOrEnd: found.UsesStartOrEnd, Sorts: found.Sorts, Unit: unitJSON(found.Unit), Whole: found.Whole,
+		Monotonic: monotonicJSON(found.Monotonic),
 	}})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -33,7 +34,9 @@ func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
 		}
 		return nil
 	})
+	isMonotonic := promql.IsMonotonic(expression)
 	for i := range inputs {
+		inputs[i].Monotonic = isMonotonic
 		inputs[i].DetectsAbsence = inputs[i].DetectsAbsence || checksAge
 	}
 	return inputs
@@ -45,7 +48,6 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 		return in, false
 	}
 	in.Offset = selector.OriginalOffset
-	in.Monotonic = isMonotonic(path)
 	inSubquery := false
 	for i, ancestor := range path {
 		switch n := ancestor.(type) {
@@ -63,54 +65,6 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 		}
 	}
 	return in, setMatchers(&in, selector.LabelMatchers) == nil
-}
-
-// The functions and operators whose result further samples can only raise, or only lower. Sums are assumed to have no
-// negative terms.
-var (
-	rising = []string{
-		"sum", "count", "max", "sum_over_time", "count_over_time", "max_over_time", "increase", "rate", "changes",
-		"resets",
-	}
-	falling = []string{"min", "min_over_time"}
-)
-
-// isMonotonic computes rule.Input.Monotonic from the ancestors of a selector, outermost first.
-func isMonotonic(path []parser.Node) bool {
-	var allowed []string
-	for _, ancestor := range path {
-		switch n := ancestor.(type) {
-		case *parser.BinaryExpr:
-			number, hasNumber := n.RHS.(*parser.NumberLiteral)
-			switch {
-			case n.Op == parser.LOR && len(parser.ExtractSelectors(n.RHS)) > 0: // unlike "or vector(0)"
-			case n.Op == parser.LAND:
-			case !hasNumber || n.ReturnBool:
-				return false
-			case (n.Op == parser.MUL || n.Op == parser.DIV) && number.Val > 0:
-			case !n.Op.IsComparisonOperator() || slices.Equal(allowed, falling):
-				return false
-			case n.Op == parser.GTR || n.Op == parser.GTE:
-				allowed = rising
-			case n.Op == parser.LSS || n.Op == parser.LTE:
-				allowed = falling
-			default:
-				allowed = nil
-			}
-		case *parser.AggregateExpr:
-			if !slices.Contains(allowed, n.Op.String()) {
-				return false
-			}
-		case *parser.Call:
-			isNeutral := n.Func.Name == "last_over_time" || n.Func.Name == "present_over_time"
-			if !isNeutral && !slices.Contains(allowed, n.Func.Name) {
-				return false
-			}
-		case *parser.UnaryExpr:
-			return false
-		}
-	}
-	return true
 }
 
 // setMatchers sets which series an input selects.

@@ -183,6 +183,11 @@ func TestMonotonicInputs(t *testing.T) {
 		`sum(a) < 1`: false, `avg(a) > 1`: false, `count(a) != 3`: false, `a / b > 1`: false, `absent(a)`: false,
 		`a unless b`: false, `(a or vector(0)) < 1`: false, `-sum(a) > 1`: false, `sum(a) * -1 > 1`: false,
 		`count(sum(a) < 1) > 0`: false, `time() - a > 60`: false,
+		`sum(a) > 5 * 1024`: true, `sum(a) > (5120)`: true, `8 * sum(a) > 2 ^ 10`: true, `5120 < sum(a)`: true,
+		`sum(a) / (4 * 256) > 5`: true, `sum(a) - 10 > -5`: true, `-sum(a) < -(2 + 3)`: true, `9 - sum(a) < 4`: true,
+		`max(a) > -18`: true, `changes(a[1m]) > 1`: true, `a > 1 and on () hour() > 8`: true,
+		`5120 > sum(a)`: false, `sum(a) > -5`: false, `sum(a) + 10 > 5`: false, `1 / sum(a) > 5`: false,
+		`9 - sum(a) > 4`: false, `sum(a) / (1 - 2) > 1`: false, `sum(a) > scalar(b)`: false, `sum(a) > bool 1`: false,
 	} {
 		if got := newEngine(nil).Inputs(&rule.Rule{Expression: expression})[0].Monotonic; got != want {
 			t.Errorf("%s: %v, want %v", expression, got, want)

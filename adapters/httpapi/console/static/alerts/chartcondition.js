@@ -132,7 +132,7 @@ const marked = new RegExp(String.raw`^(.*) ([<>]=?|[=!]=) (\S+) # chart of (\w+)
 
 /**
  * readCondition is the inverse of writeCondition. It returns undefined for any text that this would not write, at
- * any interval of the group. The chart has an offset only if the text lacks one that it needs.
+ * any interval of the group.
  * @param {string} text
  * @param {Timing} timing
  */
@@ -150,10 +150,9 @@ export function readCondition(text, timing) {
     wrappers.flatMap((wrapper) => wrapper.exec(values)?.slice(1).join("") ?? []);
   for (const expr of candidates) {
     /** @type {Watched} */
-    const chart = { expr, kind, unit, step: parseDuration(step), total: 0, isOperand: true, samples };
+    const chart = { expr, kind, unit, step: parseDuration(step), total: 0, isOperand: true, samples, offset };
     const comparison = { expr, operator, threshold: Number(number) };
-    if (shape(writeCondition({ ...chart, offset }, comparison, whenSaved)) !== shape(text)) continue;
-    return { chart: offset < offsetOf(chart, comparison, timing) ? { ...chart, offset } : chart, comparison };
+    if (shape(writeCondition(chart, comparison, whenSaved)) === shape(text)) return { chart, comparison };
   }
   return undefined;
 }

@@ -32,6 +32,8 @@ import { lateness, lookback } from "./lateness.js";
  * @property {Samples} [samples] for that kind
  * @property {boolean} [isOperand] whether a comparison can follow expr as it is
  * @property {number} [offset] in milliseconds, in place of the one that lateness.js chooses
+ * @property {import("../promql/analysis.js").Analysis["monotonic"]} [monotonic] of expr
+ * @property {boolean} [keepsOffset] it was saved with an offset that a monotonic comparison does not need
  * @property {string[]} [warnings] where the rule cannot mean what the chart shows
  * @typedef {object} Samples
  * @property {number} hold the milliseconds for which the last sample of a series counts

@@ -164,8 +164,8 @@ export class Condition {
     let offset;
     if (chart && isNeeded && schedule.interval > 0) {
       const timing = { ...schedule, pendingFor: parseDuration(rule.for) };
-      offset = chart.offset ?? offsetOf(chart, comparison, timing);
-      expr = writeCondition(chart, comparison, timing);
+      offset = chart.offset ?? offsetOf({ ...chart, monotonic: analysis.monotonic }, comparison, timing);
+      expr = writeCondition({ ...chart, offset }, comparison, timing);
     } else if (!Number.isNaN(comparison.threshold)) {
       expr = `${operand} ${comparison.operator} ${comparison.threshold}`;
     }

@@ -13,13 +13,6 @@ import { parseDuration } from "../promql/ruleexpr.js";
 export const lateness = units.m; // by which a sample may arrive after its timestamp
 export const lookback = 5 * units.m; // for which a value lasts, as in PromQL
 
-const neutral = ["last_over_time", "first_over_time", "present_over_time", "by", "without", "and", "on"];
-/** @type {Record<string, string[] | undefined>} the words that isMonotonic accepts, by the comparison */
-const monotonic = {
-  ">": [...neutral, "sum", "count", "max", "sum_over_time", "count_over_time", "max_over_time", "rate", "increase"],
-  "<": [...neutral, "min", "min_over_time"],
-};
-
 /**
  * offsetOf returns how far in the past the rule of a chart must look, so that late samples neither cause nor prevent an
  * alert. It is 0 where that is so anyway, since an offset delays the alert.
@@ -27,8 +20,9 @@ const monotonic = {
  * @param {Comparison} comparison
  * @param {Timing} timing
  */
-export function offsetOf({ samples }, comparison, { interval, pendingFor, queryOffset = 0 }) {
-  const { expr, operator } = comparison;
+export function offsetOf({ samples, monotonic = {}, keepsOffset }, comparison, timing) {
+  const { interval, pendingFor, queryOffset = 0 } = timing;
+  const { expr, operator, threshold } = comparison;
   const ranges = rangesIn(expr);
   const isDated = samples ? samples.delay > lateness : ranges.length > 0 && Math.min(...ranges) >= units.d;
   const isUp = ranges.length === 0 && metricNames(expr).includes("up");
@@ -39,9 +33,11 @@ export function offsetOf({ samples }, comparison, { interval, pendingFor, queryO
     // The latest sample may be a peak, and stays the latest until the next batch.
     return readsLatest && Math.ceil(pendingFor / interval) * interval >= lateness ? 0 : lateness;
   }
-  if (samples && monotonic[operator[0]]) return 0; // its range allows for the delay
+  if (samples && /^[<>]/.test(operator)) return 0; // its range allows for the delay
+  const above = threshold < 0 ? monotonic.aboveNegative : monotonic.above;
+  const isMonotonic = (operator.startsWith(">") && above) || (operator.startsWith("<") && monotonic.below);
   // From this interval on, the rule reads each step again once it is complete.
-  return interval >= lateness && (ranges.length === 0 || isMonotonic(comparison)) ? 0 : lateness;
+  return interval >= lateness && (ranges.length === 0 || (isMonotonic && !keepsOffset)) ? 0 : lateness;
 }
 
 /**
@@ -69,21 +65,6 @@ function rangesIn(expr) {
     if (called !== "present_over_time" || length < lookback) ranges.push(length);
   }
   return ranges;
-}
-
-/**
- * isMonotonic reports whether a comparison that holds for a part of the samples also holds for all.
- * @param {Comparison} comparison
- */
-function isMonotonic({ expr, operator, threshold }) {
-  const words = monotonic[operator[0]];
-  if (words === undefined || (operator.startsWith(">") && threshold < 0)) return false; // a sum of negative terms falls
-  /** @type {{ kind: string, text: string, scope: string }[]} */
-  const tokens = significant(tokenize(expr));
-  return tokens.every(({ kind, text, scope }, i) => {
-    if (kind === "operator" && scope === "") return ["*", "/"].includes(text) && tokens[i + 1]?.kind === "number";
-    return !["function", "keyword"].includes(kind) || words.includes(text);
-  });
 }
 
 /**

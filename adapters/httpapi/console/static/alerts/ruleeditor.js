@@ -9,7 +9,6 @@ import { announce, dialog, el } from "../widgets/dom.js";
 import { markError } from "../widgets/editor.js";
 import { rulesAddress } from "../widgets/rulelinks.js";
 import { Suggestions } from "../widgets/suggest.js";
-import { readCondition } from "./chartcondition.js";
 import { Condition } from "./condition.js";
 import { Preview } from "./preview.js";
 import { definitionFields, placeFields } from "./ruleform.js";
@@ -18,6 +17,7 @@ import {
   scheduleOf,
 } from "./rulestore.js";
 import { summaryOf } from "./rulesummary.js";
+import { openCondition } from "./savedcondition.js";
 
 const typingPause = 300; // milliseconds after which the editor follows the expression and the threshold
 
@@ -38,7 +38,7 @@ export async function ruleEditor(root, { stored, expr, chart }, signal) {
 async function reopen(stored) {
   const { rule, place } = stored;
   const timing = { ...scheduleOf(await fetchGroup(place)), pendingFor: parseDuration(rule.for) };
-  const { chart, comparison } = ("alert" in rule && readCondition(rule.expr, timing)) || {};
+  const { chart, comparison } = ("alert" in rule && await openCondition(rule.expr, timing)) || {};
   if (chart === undefined) return { stored, rule, place };
   if (chart.offset !== undefined) {
     chart.warnings = ["Samples that arrive late can mislead this rule. Update it in the list of rules."];

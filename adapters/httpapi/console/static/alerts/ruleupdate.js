@@ -7,10 +7,11 @@ import { analyzeIfValid } from "../promql/analysis.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { announce, dialog, el } from "../widgets/dom.js";
 import { ruleAddress } from "../widgets/rulelinks.js";
-import { readCondition, selectorPattern, writeCondition } from "./chartcondition.js";
+import { selectorPattern, writeCondition } from "./chartcondition.js";
 import { addsEvents, ofOneSelector } from "./chartrule.js";
 import { lateness, lookback, offsetOf } from "./lateness.js";
 import { apiFolder, defaultPlace, fetchGroups, nameOf, saveRule, scheduleOf } from "./rulestore.js";
+import { openCondition } from "./savedcondition.js";
 
 /**
  * @typedef {import("./chartrule.js").Watched} Watched
@@ -30,7 +31,7 @@ const ofForm = new RegExp(`^(?<expr>${overWindow}(?: / ${overWindow})?)${test}`,
 const formStep = 5 * units.s; // divides the form's windows
 
 /**
- * readUnmarked is readCondition for those forms. People also type the second, so it counts only in the console's file.
+ * readUnmarked is openCondition for those forms. People also type the second, so it counts only in the console's file.
  * @param {Stored} stored
  * @param {Timing} timing
  * @returns {Promise<{ chart: Watched, comparison: Comparison } | undefined>}
@@ -46,6 +47,7 @@ async function readUnmarked({ place, rule }, { interval }) {
   const chart = {
     expr, kind: await addsEvents(expr) ? "totals" : "series", unit: unitOfExpression(analysis), total: 0,
     step: parseDuration(step) || Math.min(formStep, (analysis.range ?? Infinity) * units.s),
+    monotonic: analysis.monotonic,
   };
   return { chart, comparison: { expr, operator, threshold: Number(threshold) } };
 }
@@ -72,7 +74,7 @@ function asSamples(chart, { operator }) {
  * @returns {Promise<Update | undefined>}
  */
 export async function updateOf(stored, timing) {
-  const marked = readCondition(stored.rule.expr, timing);
+  const marked = await openCondition(stored.rule.expr, timing);
   const old = marked ?? await readUnmarked(stored, timing);
   if (old === undefined) return undefined;
   const ofSamples = timing.pendingFor > 0 ? undefined : asSamples(old.chart, old.comparison);

@@ -16,6 +16,8 @@ import { RequestError, request, url } from "../base/api.js";
  * @property {boolean} [usesStartOrEnd] whether it refers to the start or the end of the query
  * @property {boolean} [sorts] whether it orders series
  * @property {number} [whole] the value of 100 %, if it is a quotient
+ * @property {{ above?: boolean, aboveNegative?: boolean, below?: boolean }} [monotonic] the comparisons with a
+ *   threshold that missing samples cannot make true
  * @property {{ metrics?: string[], timestamp?: boolean, perSecond?: boolean, difference?: boolean }} [unit]
  */
 
