@@ -16,6 +16,7 @@ type early struct {
 	quietSince time.Duration          // monotonic: since when no notification was sent; 0 if nothing was due
 	alerts     map[string]rule.Alerts // by rule key: as last notified
 	at         time.Time              // of their evaluation; zero unless they are newer than the stored state
+	storedAt   time.Time              // of their evaluation, if at is zero
 }
 
 // isSent reports whether the last notification was an early one.
@@ -105,8 +106,8 @@ func (e early) reconcile(s *State, by time.Time) *State {
 	return &settled
 }
 
-// carryOver returns a copy of s with the alerts that only early notifications have seen. If the evaluations in which
-// they began are skipped, they would otherwise be pending again, which receivers take for a resolution.
+// carryOver returns a copy of s that agrees with what receivers were told, for the evaluation that reaches the last
+// early notification. An alert that was pending again would look resolved, and one that still fired would page again.
 func (e early) carryOver(s *State) *State {
 	merged := *s
 	merged.alerts = map[string]rule.Alerts{}
@@ -115,11 +116,24 @@ func (e early) carryOver(s *State) *State {
 		alerts := rule.Alerts{}
 		maps.Copy(alerts, s.alerts[key])
 		for id, a := range sent {
-			if _, known := alerts[id]; a.ActiveAt.After(s.last) && (!known || alerts[id].State == rule.Inactive) {
+			if overrides(a, alerts[id], s.last) {
 				alerts[id] = a
 			}
 		}
 		merged.alerts[key] = alerts
 	}
 	return &merged
+}
+
+// overrides reports whether an alert of an early notification replaces the stored one, which is that of the evaluation
+// at last, or the zero value.
+func overrides(sent, stored rule.Alert, last time.Time) bool {
+	switch sent.State {
+	case rule.Firing:
+		return stored.State != rule.Firing && !stored.ResolvedAt.After(sent.FiredAt)
+	case rule.Inactive:
+		return stored.State == rule.Firing && !stored.FiredAt.After(sent.ResolvedAt)
+	default: // It may have begun in an evaluation that is skipped.
+		return stored.State != rule.Firing && stored.State != rule.Pending && sent.ActiveAt.After(last)
+	}
 }

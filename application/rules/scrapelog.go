@@ -16,10 +16,13 @@ import (
 )
 
 // downtimeAt returns the downtime of a group as of an evaluation that begins now.
-func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time) hold.Downtime {
+func (e *Evaluator) downtimeAt(g *rule.Group, before *State, at time.Time, o hold.Outage) hold.Downtime {
 	now := e.config.Clock.Now()
 	if e.config.Ownership.Unassigned(ownership.Target) {
 		return before.down.Extend(before.last, now)
+	}
+	if o.Affects(at) { // Targets were scraped while the evaluation was postponed.
+		now = o.Until
 	}
 	return before.down.Observe(g, before.last, at, now)
 }

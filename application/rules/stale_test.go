@@ -118,6 +118,7 @@ func TestTakeoverMarksOnlyWhatTheGroupHasLeft(t *testing.T) {
 		r.engine.Record(anything, anything, &g.Rules[1], anything).Return(nil, errPermanent).AnyTimes()
 		r.observer.Evaluated(anything).AnyTimes()
 		r.runFor(3 * time.Minute)
-		r.wantWrites("__rules__", "__rules__", `a{of="group"}=stale`, "__rules__")
+		const outage = "__alerts__ __alerts__" // The node has just started.
+		r.wantWrites(outage, "__rules__", "__rules__", `a{of="group"}=stale`, "__rules__")
 	})
 }

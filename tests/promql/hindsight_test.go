@@ -37,8 +37,8 @@ func TestPagesAgreeWithHindsight(t *testing.T) {
 	}
 	t.Log("senders with buffers: ", buffered)
 	t.Log("some without buffers: ", mixed)
-	buffered.check(0.4, 0.02)
-	mixed.check(0.4, 0.03)
+	buffered.check(0.005, 0.01)
+	mixed.check(0.1, 0.03) // Peaks of aggregates are missed, since lost samples could have caused them.
 }
 
 // period is when an alert was notified as firing, in seconds after the outage.
@@ -78,7 +78,7 @@ func (s *score) check(missedMax, falseMax float64) {
 	s.t.Helper()
 	exceeds := func(count int, fraction float64) bool { return float64(count) > math.Ceil(fraction*float64(s.pages)) }
 	if exceeds(s.missed+s.late+s.brief, missedMax) || exceeds(s.falsePages+s.repeated, falseMax) ||
-		s.falseResolutions > 0 || s.unpushedDelay > 2 {
+		s.falseResolutions > 0 || s.wrongResults > 0 || s.unpushedDelay > 2 {
 		s.t.Error("too many errors: ", s)
 	}
 }

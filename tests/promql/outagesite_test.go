@@ -2,7 +2,9 @@ package promql
 
 import (
 	"context"
+	"errors"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -27,6 +30,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/senders"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
+
+var (
+	errNoLeader = fault.New(fault.Unavailable, "no_leader", "a shard has no leader")
+	errDiskFull = fault.New(fault.DiskFull, "disk_full", "the disk is full")
+)
+
+// scrapedHost is the name of a sender whose series have the labels of a target.
+const scrapedHost = "target"
 
 // site runs the evaluators of a cluster on the samples of a fleet. Use it in a synctest bubble.
 type site struct {
@@ -39,10 +50,13 @@ type site struct {
 	// queryTime passes between a query and its result.
 	queryTime time.Duration
 	onNotify  func([]rule.Alert) // may be nil
+	newest    *rules.Evaluator   // of the node that started last
 
 	mu struct {
 		sync.Mutex
 		leader string
+		lost   []shard.ID // without a leader, which fails the queries of all metrics but the evaluator's own
+		isFull bool       // the disk
 		// By the name and host of an alert:
 		pages    map[string][]time.Time
 		resolved map[string]time.Time
@@ -66,6 +80,9 @@ func (s *site) start(name string) (stop func()) {
 	query := vectors(promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute}), s.store)
 	env := ruleEnv{query: func(ctx context.Context, text string, at time.Time) (promql.Vector, error) {
 		defer time.Sleep(s.queryTime)
+		if err := s.unavailable(); err != nil {
+			return nil, err
+		}
 		return query(ctx, text, at)
 	}}
 	n := siteNode{site: s, name: name}
@@ -74,6 +91,7 @@ func (s *site) start(name string) (stop func()) {
 		Engine:   ruleengine.New(ruleengine.Config{Querier: env, Labels: env, ExternalURL: &url.URL{}}),
 		Recorder: n, Queries: s, Notifier: s, Observer: s,
 	})
+	s.newest = evaluator
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = evaluator.Run(ctx) })
@@ -86,10 +104,28 @@ func (s *site) start(name string) (stop func()) {
 }
 
 // elect makes a node the leader, or none.
-func (s *site) elect(name string) {
+func (s *site) elect(name string) { s.set(func() { s.mu.leader = name }) }
+
+func (s *site) set(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.leader = name
+	change()
+}
+
+func (s *site) unavailable() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.mu.lost) > 0 {
+		return errNoLeader
+	}
+	return nil
+}
+
+func (s *site) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata.Result, func(), error) {
+	if err := s.unavailable(); err != nil && !rules.IsBookkeeping(req.Query.Selectors()[0].Metric) {
+		return nil, nil, err
+	}
+	return s.store.Samples(ctx, req)
 }
 
 // runUntil stores the samples as they arrive.
@@ -100,6 +136,9 @@ func (s *site) runUntil(end time.Time) {
 		app := s.AppenderV2(s.t.Context())
 		for name, value := range s.valuesOf(sample) {
 			series := labels.FromStrings("__name__", name, "host", sample.Host.Name)
+			if sample.Host.Name == scrapedHost {
+				series = labels.FromStrings("__name__", name, "job", "j", "instance", scrapedHost)
+			}
 			_, err := app.Append(0, series, 0, sample.At.UnixMilli(), value, nil, nil, storage.AppendV2Options{})
 			if err != nil {
 				s.t.Fatal(err)
@@ -115,7 +154,7 @@ func (s *site) runUntil(end time.Time) {
 
 func (s *site) Scan(req inbound.ScanRequest) inbound.Cursor {
 	query, errQuery := rawdata.NewQuery(req.Selector)
-	result, _, err := s.Samples(context.Background(), inbound.SamplesRequest{Query: query})
+	result, _, err := s.store.Samples(context.Background(), inbound.SamplesRequest{Query: query})
 	if errQuery != nil || err != nil {
 		s.t.Error(errQuery, err)
 		return &samplestore.Pages{}
@@ -123,9 +162,12 @@ func (s *site) Scan(req inbound.ScanRequest) inbound.Cursor {
 	return new(samplestore.Pages(result[0]))
 }
 
-func (s *site) Leader(shard.ID) cluster.NodeID {
+func (s *site) Leader(of shard.ID) cluster.NodeID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if slices.Contains(s.mu.lost, of) {
+		return cluster.NodeID{}
+	}
 	id, _ := cluster.NewNodeID(s.mu.leader)
 	return id
 }
@@ -164,7 +206,11 @@ func (s *site) valueAt(expression string, at time.Time) float64 {
 
 func (*site) Evaluated(rule.GroupStatus) {}
 
-func (s *site) TaskFailed(action string, err error) { s.t.Error(action, err) }
+func (s *site) TaskFailed(action string, err error) {
+	if !errors.Is(err, errNoLeader) && !errors.Is(err, errDiskFull) {
+		s.t.Error(action, err)
+	}
+}
 
 type siteNode struct {
 	states.SoleOwner
@@ -179,5 +225,8 @@ func (n siteNode) Owns(task ownership.Task) bool { return n.site.Leader(task.Sha
 func (n siteNode) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	n.site.mu.Lock()
 	defer n.site.mu.Unlock()
+	if n.site.mu.isFull && !req.UseReserve {
+		return inbound.RecordReply{}, errDiskFull
+	}
 	return recorder{to: n.site.store}.Record(ctx, req)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
@@ -24,8 +25,9 @@ type ruleName struct{ Type, Name string }
 const (
 	// catchUpPoll is the time between two checks of a catch-up.
 	catchUpPoll = 250 * time.Millisecond
-	// catchUpIdlePolls is how many checks without progress end the wait. They outlast the timeout of a rule.
-	catchUpIdlePolls = 120
+	// catchUpIdlePolls is how many checks without progress end the wait. They outlast a group's wait for clients after
+	// an outage, and the timeout of a rule.
+	catchUpIdlePolls = int((hold.RecoveryMax + 30*time.Second) / catchUpPoll)
 )
 
 // ruleSchedules has the groups of the cluster's rules, with only their timestamps.

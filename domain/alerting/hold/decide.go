@@ -9,6 +9,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
+// ShownMin is how long an alert that was found late keeps firing. Routers only poll, and drop an alert that ends within
+// their group_wait, which is 30 seconds by default.
+const ShownMin = time.Minute
+
 // Evidence is what is known about the series of a rule in one evaluation.
 type Evidence struct {
 	At      time.Time
@@ -20,8 +24,11 @@ type Evidence struct {
 	// Streak is the first of the consecutive evaluations in which scrape gaps have affected the rule, or zero.
 	Streak time.Time
 	Pushed Pushed
-	// Lagging has the alerts whose series had not returned when another group recorded what they read.
-	Lagging map[string]bool
+	Outage Outage
+	// IsEarly is set for an early notification, before the backlogs of clients are complete.
+	IsEarly bool
+	// LateAt is when the last evaluation began that the outage has delayed, if the rule depends on clients.
+	LateAt time.Time
 }
 
 // Decide returns the alerts that keep their state although a rule has this result, and the next Evidence.Streak.
@@ -31,7 +38,9 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 		e.Streak = e.At
 	}
 	detectsAbsence := slices.ContainsFunc(inputs, func(in rule.Input) bool { return in.DetectsAbsence })
-	isMonotonic := !slices.ContainsFunc(inputs, func(in rule.Input) bool { return !in.Monotonic })
+	isMonotonic := !slices.ContainsFunc(inputs, func(in rule.Input) bool {
+		return !in.Monotonic || (e.IsEarly && in.Range == 0) // The latest value may be from before the outage.
+	})
 	for key, a := range rule.Unsettled(before, found) {
 		_, isFound := found[key]
 		isPending := before[key].State == rule.Pending
@@ -40,14 +49,11 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 			streak = e.Streak
 		}
 		presence := e.Pushed.presenceOf(a.Labels)
-		if e.Lagging[key] {
-			presence = away
-		}
 		switch {
-		case hasGap && began.Sub(e.Streak) <= chainMax:
+		case hasGap && began.Sub(e.Streak) <= chainMax, e.isOwed(a):
 			held.Alerts[key] = a
 		case presence == present, presence == resumed && isFound:
-		case isFound && !isPending && isMonotonic: // It is true already, and a peak would not outlast the wait.
+		case isFound && !isPending && isMonotonic: // It is true already, whatever is missing.
 		case isPending && !detectsAbsence:
 			held.Deferred[key] = a
 		default:
@@ -55,6 +61,17 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 		}
 	}
 	return held, streak
+}
+
+// isOwed reports whether an alert fired in a delayed evaluation and outlasted the outage, and receivers may not have
+// learned of it yet.
+func (e Evidence) isOwed(a rule.Alert) bool {
+	firedLate := a.FiredAt.After(e.Outage.From) && !a.FiredAt.After(e.LateAt)
+	sentAt := e.LateAt
+	if e.IsEarly {
+		sentAt = a.FiredAt
+	}
+	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(sentAt.Add(ShownMin))
 }
 
 // gapOf returns since when evaluations see the earliest scrape gap on which an alert depends.

@@ -32,6 +32,7 @@ const (
 type History struct {
 	Tags      metric.Tags
 	IsScraped bool // its target has a scrape log
+	Continues bool // it has a sample after the evaluation
 
 	last             time.Time
 	isStale          bool
@@ -97,4 +98,31 @@ func (s *History) presenceIn(length time.Duration, end time.Time, o Outage) pres
 		return resumed
 	}
 	return present
+}
+
+// Window is what an evaluation reads of an input.
+type Window struct {
+	Outage Outage
+	Range  time.Duration
+	// Start is the time that the input read in the last evaluation before the outage, and End the one that it reads now.
+	Start, End time.Time
+	// IsFinal is set once the wait for clients is over. Only samples that the outage has destroyed are missing then.
+	IsFinal bool
+	// Lag is how much older than the evaluation the results of other groups may be that the rule reads.
+	Lag time.Duration
+}
+
+// Lacks reports whether a frequent series has no sample since the outage up to the end of the window.
+func (w Window) Lacks(s *History) bool { return s.presenceIn(w.Range, w.End, w.Outage) == away }
+
+func (w Window) presenceOf(s *History) presence {
+	p := s.presenceIn(w.Range, w.End, w.Outage)
+	switch {
+	case !w.IsFinal:
+	case p == quiet, p == away && !s.Continues: // Its silence is a fact now.
+		return present
+	case w.End.Sub(s.resumedAt) < w.Lag:
+		return away
+	}
+	return p
 }

@@ -3,7 +3,6 @@ package hold
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -46,14 +45,6 @@ type seriesPresence struct {
 	isBack   bool // it shows that its client has returned
 }
 
-// Window is what an evaluation reads of an input.
-type Window struct {
-	Outage Outage
-	Range  time.Duration
-	// Start is the time that the input read in the last evaluation before the outage, and End the one that it reads now.
-	Start, End time.Time
-}
-
 // Add adds the series of one metric that an input selects.
 func (p *Pushed) Add(w Window, series []*History) {
 	var list []seriesPresence
@@ -62,7 +53,7 @@ func (p *Pushed) Add(w Window, series []*History) {
 		if s.IsScraped || s.hasEnded(w.Start) {
 			continue
 		}
-		state := s.presenceIn(w.Range, w.End, w.Outage)
+		state := w.presenceOf(s)
 		isBack := state < quiet && (s.isFrequent() || s.last.After(w.Outage.Until))
 		list = append(list, seriesPresence{tags: s.Tags, presence: state, isBack: isBack})
 	}
@@ -72,8 +63,10 @@ func (p *Pushed) Add(w Window, series []*History) {
 // IsEmpty reports whether no client pushes any of the series.
 func (p *Pushed) IsEmpty() bool { return len(p.metrics) == 0 }
 
-// Awaits reports whether a series that feeds an alert has not returned.
-func (p *Pushed) Awaits(labels map[string]string) bool { return p.presenceOf(labels) >= quiet }
+// IsAwaited reports whether any series has not returned.
+func (p *Pushed) IsAwaited() bool {
+	return slices.ContainsFunc(p.metrics, func(m pushedMetric) bool { return m.missing.first(nil).presence >= quiet })
+}
 
 func (p *Pushed) addTags(tags metric.Tags) {
 	if p.tags == nil {
