@@ -2,7 +2,11 @@ package health
 
 import (
 	"fmt"
+	"maps"
+	"net/url"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -14,11 +18,17 @@ const behindLeast = 2
 // RulesBehind checks the groups that this node evaluates.
 func RulesBehind(groups []rule.GroupStatus) string {
 	behind, missing, skipped := []string(nil), 0, 0
+	gaps := map[string]time.Time{} // by file: the first result that was skipped
 	for _, g := range groups {
 		if g.Node == "" {
 			continue
 		}
 		skipped += g.Skipped
+		if g.Skipped > 0 && slices.ContainsFunc(g.Rules, func(r rule.Status) bool { return r.Record != "" }) {
+			if at := g.FirstSkipped.Add(-g.QueryOffset); gaps[g.File].IsZero() || at.Before(gaps[g.File]) {
+				gaps[g.File] = at
+			}
+		}
 		if g.Missing >= behindLeast {
 			behind, missing = append(behind, g.Name+" in "+g.File), missing+g.Missing
 		}
@@ -28,6 +38,9 @@ func RulesBehind(groups []rule.GroupStatus) string {
 		return fmt.Sprintf("the evaluation of rules is behind: %d evaluations are due, of %s; "+
 			"if it does not catch up and no other problem explains it, use a longer interval or cheaper expressions",
 			missing, first(behind))
+	case len(gaps) > 0:
+		return fmt.Sprintf("%d evaluations of rules were skipped, since they were due for too long; "+
+			"backfill their results with %s", skipped, backfillsOf(gaps))
 	case skipped > 0:
 		return fmt.Sprintf(
 			"%d evaluations of rules were skipped, since they were due for too long; "+
@@ -35,6 +48,16 @@ func RulesBehind(groups []rule.GroupStatus) string {
 		)
 	}
 	return ""
+}
+
+// backfillsOf returns the requests that record the results of each file from a time on.
+func backfillsOf(gaps map[string]time.Time) string {
+	var requests []string
+	for _, file := range slices.Sorted(maps.Keys(gaps)) {
+		name := url.PathEscape(strings.TrimPrefix(file, rule.FileOfAPI("")))
+		requests = append(requests, "POST /rules/"+name+"/evaluate?from="+gaps[file].UTC().Format(time.RFC3339))
+	}
+	return strings.Join(requests, " and ")
 }
 
 // RulesStalled names the rule groups that no node evaluates.

@@ -3,6 +3,7 @@ package health
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -34,6 +35,15 @@ func TestProblemsOfMonitoring(t *testing.T) {
 	f(RulesBehind([]rule.GroupStatus{group("a", 3, 0), group("a", 2, 7)}), "5 evaluations are due",
 		"g in f.yml, and 1 other;")
 	f(RulesBehind([]rule.GroupStatus{group("a", 0, 7)}), "7 evaluations of rules were skipped")
+	recording := func(file string, hour int) rule.GroupStatus {
+		return rule.GroupStatus{
+			Group: rule.Group{File: file, QueryOffset: time.Hour}, Rules: []rule.Status{{Rule: rule.Rule{Record: "r"}}},
+			Node: "a", Skipped: 1, FirstSkipped: time.Date(2027, 1, 1, hour, 0, 0, 0, time.UTC),
+		}
+	}
+	f(RulesBehind([]rule.GroupStatus{recording("api/web", 5), recording("api/web", 3), recording("rules/a.yml", 9)}),
+		"backfill their results with POST /rules/web/evaluate?from=2027-01-01T02:00:00Z and "+
+			"POST /rules/rules%2Fa.yml/evaluate?from=2027-01-01T08:00:00Z")
 	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "")}))
 	f(RulesFailing([]rule.GroupStatus{group("a", 0, 0, "", "many-to-many", "x", "y")}),
 		"High (g in f.yml): many-to-many, and 2 others")

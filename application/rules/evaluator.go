@@ -27,8 +27,6 @@ const (
 	retryMax = 2 * time.Second
 	// panicDelay is the pause before a group that panicked starts over.
 	panicDelay = 10 * time.Second
-	// catchUpMax is how far back missed evaluations are caught up. Older ones are skipped.
-	catchUpMax = 24 * time.Hour
 	// sharedSlots is how many rules a node evaluates at once in addition to one of each group.
 	sharedSlots = 3
 	// stepMax bounds the time until a node checks again whether it owns the group. Progress made until then is kept.

@@ -83,18 +83,43 @@ func TestPendingAlertsAreNotNotified(t *testing.T) {
 	})
 }
 
-func TestEvaluationsOlderThanADayAreSkipped(t *testing.T) {
-	inRig(t, func(r *rig) {
-		g := groupOf(rule.Rule{Record: "a"})
-		g.Interval = time.Hour
-		slot := r.configure(g)
-		r.store(journal, slot.Add(-30*time.Hour), 0)
-		r.acceptWrites()
-		r.engine.Record(anything, anything, anything, anything).AnyTimes()
-		r.observer.Evaluated(anything).Times(24)
-		r.runFor(time.Second)
-		if got := r.Local()[0]; got.Skipped != 6 || !got.LastEvaluation.Equal(slot) {
-			r.t.Errorf("%d skipped, last at %v; want 6 and %v", got.Skipped, got.LastEvaluation, slot)
+func TestOnlyVeryOldEvaluationsAreSkipped(t *testing.T) {
+	f := func(interval, off time.Duration, skipped int) {
+		inRig(t, func(r *rig) {
+			g := groupOf(rule.Rule{Record: "a"})
+			g.Interval = interval
+			slot := r.configure(g)
+			r.store(journal, slot.Add(-off), 0)
+			r.acceptWrites()
+			r.engine.Record(anything, anything, anything, anything).AnyTimes()
+			r.observer.TaskFailed(anything, anything).Times(min(skipped, 1))
+			r.observer.Evaluated(anything).Times(int((off+time.Hour)/interval) - skipped)
+			r.runFor(time.Second)
+			if got := r.Local()[0]; got.Skipped != skipped || !got.LastEvaluation.Equal(slot) {
+				r.t.Errorf("%d skipped, last at %v; want %d and %v", got.Skipped, got.LastEvaluation, skipped, slot)
+			}
+			r.runFor(time.Hour)
+			if got := r.Local()[0].Skipped; got != 0 {
+				r.t.Errorf("%d skipped evaluations are reported after an hour", got)
+			}
+		})
+	}
+	f(time.Hour, 60*time.Hour, 0)
+	f(time.Hour, 61*24*time.Hour, 24)
+	f(30*time.Second, 25*time.Hour, 120)
+}
+
+func TestCurrentAlertsGoBeforeDaysOfCatchUp(t *testing.T) {
+	inSite(t, 5*time.Minute, func(s *site) {
+		s.set(func() { s.mu.begins = time.Now().Add(59 * time.Hour) })
+		s.took.Store(int64(time.Second))
+		s.Lock()
+		s.nodes[0].offset = 60 * time.Hour
+		s.Unlock()
+		woke := time.Now()
+		time.Sleep(5 * time.Second)
+		if fired(s.since(woke)).IsZero() || s.evaluators[0].Local()[0].Missing < 700 {
+			s.t.Error("the alert was not sent before the catch-up")
 		}
 	})
 }

@@ -17,7 +17,8 @@ func (gr *groupRunner) publish(done *evaluation) {
 		return
 	}
 	gr.mu.waitedAt = time.Time{}
-	s := rule.GroupStatus{Group: gr.plan.group, Skipped: gr.skipped}
+	gr.mu.skipped = gr.skipped
+	s := rule.GroupStatus{Group: gr.plan.group}
 	if gr.state != nil {
 		s.Node = gr.config.Node
 	}
@@ -66,9 +67,13 @@ func (gr *groupRunner) publishWait(now time.Time) {
 func (gr *groupRunner) status() rule.GroupStatus {
 	gr.mu.Lock()
 	defer gr.mu.Unlock()
-	s := gr.mu.status
+	s, now := gr.mu.status, gr.config.Clock.Now()
+	if now.Before(gr.mu.skipped.shownTo) {
+		s.Skipped = gr.mu.skipped.count
+		s.FirstSkipped = gr.mu.skipped.first
+	}
 	if !s.LastEvaluation.IsZero() {
-		s.Missing = s.Group.Due(cmp.Or(gr.mu.waitedAt, s.LastEvaluation), gr.config.Clock.Now())
+		s.Missing = s.Group.Due(cmp.Or(gr.mu.waitedAt, s.LastEvaluation), now)
 	}
 	return s
 }

@@ -83,8 +83,9 @@ type GroupStatus struct {
 	Node           string // the node that evaluates it; empty if none does
 	LastEvaluation time.Time
 	Took           time.Duration
-	Missing        int // evaluations that are overdue
-	Skipped        int // evaluations that were skipped since the node took the group over
+	Missing        int       // evaluations that are overdue
+	Skipped        int       // evaluations that were skipped recently
+	FirstSkipped   time.Time // the first of them; only the node itself knows it
 	Rules          []Status
 }
 
