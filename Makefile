@@ -275,6 +275,10 @@ test-runbooks: bin/released # follow the operators' procedures in their situatio
 	$(TEST) -count=1 -parallel 2 -timeout 45m -v ./tests/e2e -run '^Test(Accidents|Balancer)$$' \
 		-runbooks -release $(CURDIR)/bin/released
 
+.PHONY: test-late-senders
+test-late-senders: bin/released # take clusters through outages after which senders are late or dead
+	$(TEST) -count=1 -parallel 3 -v ./tests/cluster -run '^TestLateSendersLoseNoPage$$' -release $(CURDIR)/bin/released
+
 .PHONY: test-upgrade
 test-upgrade: bin/released # upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released
