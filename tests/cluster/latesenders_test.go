@@ -40,15 +40,18 @@ func TestLateSendersLoseNoPage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newLateSenders(t, isMixed)
+			down := s.Nodes[len(s.Nodes)-killed:]
 			s.push(20*time.Second, 0, "prompt", "late", "dead")
-			for _, n := range s.Nodes[len(s.Nodes)-killed:] {
+			for _, n := range down {
 				n.Kill()
 			}
 			wait(t, 45*time.Second)
-			for _, n := range s.Nodes[len(s.Nodes)-killed:] {
+			for _, n := range down {
 				must(t, n.Launch(t.Context()))
 			}
-			must(t, s.AwaitReady(t.Context()))
+			for _, n := range down {
+				must(t, n.AwaitReady(t.Context()))
+			}
 			back := time.Now()
 			s.push(30*time.Second, 100, "prompt")
 			s.push(20*time.Second, 0, "prompt")

@@ -101,7 +101,7 @@ func (s *score) add(runs traces) {
 	for i, value := range got.recorded {
 		s.results++
 		if math.Abs(value-runs[hindsight].recorded[i]) > usualTraffic/5 {
-			s.note(&s.wrongResults, "wrong result", runs, fmt.Sprint(i))
+			s.note(&s.wrongResults, "wrong result", runs, fmt.Sprint("number ", i))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func newIncident(n uint64) *incident {
 		{name: "handover", times: 1, handover: true},
 		{name: "two reboots", times: 2, reboots: true},
 	}[c.random.IntN(5)]
-	c.interval = []time.Duration{15, 30, 60, 60}[c.random.IntN(4)] * time.Second
+	c.interval = time.Duration([]int{15, 30, 60, 60}[c.random.IntN(4)]) * time.Second
 	c.length = time.Duration([]int{10, 50, 110, 240, 600}[n%5]/c.times) * time.Second
 	c.outages = c.disruption.outages(c.start.Add(c.between(330, 390)))
 	c.from = c.outages[0].From

@@ -9,9 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// ShownMin is how long an alert that was found late keeps firing. Routers only poll, and drop an alert that ends within
-// their group_wait, which is 30 seconds by default.
-const ShownMin = time.Minute
+// LateFiring is how long an alert that was found late keeps firing. Routers only poll, and drop an alert that ends
+// within their group_wait, which is 30 seconds by default.
+const LateFiring = time.Minute
 
 // Evidence is what is known about the series of a rule in one evaluation.
 type Evidence struct {
@@ -71,7 +71,7 @@ func (e Evidence) isOwed(a rule.Alert) bool {
 	if e.IsEarly {
 		sentAt = a.FiredAt
 	}
-	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(sentAt.Add(ShownMin))
+	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(sentAt.Add(LateFiring))
 }
 
 // gapOf returns since when evaluations see the earliest scrape gap on which an alert depends.
