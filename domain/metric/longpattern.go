@@ -38,6 +38,25 @@ func PreparePattern(field, pattern string) (string, error) {
 	return pattern, nil
 }
 
+// exceedsAllPatternsBytes reports whether the long patterns of a selection are too much to compile. One that is too
+// long by itself has an error of its own.
+func exceedsAllPatternsBytes(list []Matcher) bool {
+	if len(list) < 2 {
+		return false
+	}
+	bytes := 0
+	for _, m := range list {
+		isPattern := (m.Op == MatchPattern || m.Op == MatchNotPattern) && len(m.Values) == 1
+		if !isPattern || !IsLongPattern(m.Values[0]) {
+			continue
+		}
+		if _, plain := plainValues(m.Values); !plain {
+			bytes += min(len(m.Values[0]), PatternBytesMax)
+		}
+	}
+	return bytes > AllPatternsBytesMax
+}
+
 // PatternOperatorsMax bounds the dots, brackets and other operators of a pattern. It fits the longest list of IP
 // addresses whose dots are not escaped.
 const PatternOperatorsMax = 3 * MatcherValuesMax

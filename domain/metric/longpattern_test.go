@@ -71,7 +71,7 @@ func TestOnlyListsExplainManyOperators(t *testing.T) {
 }
 
 func TestPatternsAreBoundedTogether(t *testing.T) {
-	pattern := strings.Repeat(strings.Repeat("x", 1000)+"|", 1000) + "y.*"
+	pattern := strings.Repeat(strings.Repeat("x", 1000)+"|", 600) + "y.*"
 	list := slices.Repeat([]metric.Matcher{{Key: "host", Op: metric.MatchPattern, Values: []string{pattern}}}, 3)
 	if _, err := metric.NewSelection(list[:2]); err != nil {
 		t.Error(err)

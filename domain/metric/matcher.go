@@ -36,7 +36,7 @@ const (
 	// PatternBytesMax bounds a pattern, in bytes. Patterns that only list values have MatcherValuesMax instead.
 	PatternBytesMax = 1 << 20
 	// AllPatternsBytesMax bounds such patterns of one selection together. Compiled, they are many times as large.
-	AllPatternsBytesMax = 2 * PatternBytesMax
+	AllPatternsBytesMax = PatternBytesMax + PatternBytesMax/4
 	// PatternStatesMax bounds the states of a compiled pattern, with repeats expanded, that a byte of a value may be
 	// compared with. A list of values adds few: see PreparePattern.
 	PatternStatesMax = 10_000
@@ -74,19 +74,15 @@ func NewSelection(list []Matcher) (Matchers, error) {
 		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(list))+" conditions",
 			"at most "+strconv.Itoa(MatchersMax))
 	}
+	if exceedsAllPatternsBytes(list) {
+		return Matchers{}, fault.Field("tags", "are matched by too many long patterns",
+			"at most "+strconv.Itoa(AllPatternsBytesMax)+" bytes in total")
+	}
 	m := Matchers{}
-	patternBytes := 0
 	for _, one := range list {
 		c, err := compile(one)
 		if err != nil {
 			return Matchers{}, err
-		}
-		if c.pattern != nil {
-			patternBytes += len(c.Values[0])
-		}
-		if patternBytes > AllPatternsBytesMax {
-			return Matchers{}, fault.Field("tags", "are matched by too many long patterns",
-				"at most "+strconv.Itoa(AllPatternsBytesMax)+" bytes in total")
 		}
 		m.list = append(m.list, c)
 	}
