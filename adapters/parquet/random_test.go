@@ -326,22 +326,31 @@ func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Tabl
 			return aggregate.Table{}, err
 		}
 	}
-	for _, step := range []struct {
-		query func() (aggregate.Query, bool)
-		take  func(aggregate.Table) error
-	}{{j.ActiveQuery, j.AddActive}, {j.LaterQuery, j.AddLater}, {j.LeadQuery, j.AddLeads}, {j.GapQuery, j.AddLeads}} {
-		if newest, needed := step.query(); needed {
-			if err := step.take(must(w.ArchivePartials(ctx, w.view, newest))); err != nil {
-				return aggregate.Table{}, err
-			}
-		}
+	all := wholeArchive(func(q aggregate.Query) aggregate.Table { return must(w.ArchivePartials(ctx, w.view, q)) })
+	err := j.FindLeads(all)
+	if err == nil && q.HasNeighbours() {
+		err = j.FindNeighbours(all)
 	}
-	for next, needed := j.NextQuery(); needed; next, needed = j.NextQuery() {
-		if err := j.AddNext(must(w.ArchivePartials(ctx, w.view, next))); err != nil {
-			return aggregate.Table{}, err
-		}
+	if err != nil {
+		return aggregate.Table{}, err
 	}
 	return j.Table()
+}
+
+// wholeArchive implements aggregate.Surroundings with one table for all days.
+type wholeArchive func(aggregate.Query) aggregate.Table
+
+func (wholeArchive) IsArchived(metric.Timestamp) bool { return true }
+
+func (read wholeArchive) EachTable(q aggregate.Query, take func(aggregate.Table) error) error {
+	return take(read(q))
+}
+
+func (read wholeArchive) SearchArchive(query func() (aggregate.Query, bool), take func(aggregate.Table) error) error {
+	if q, needed := query(); needed {
+		return take(read(q))
+	}
+	return nil
 }
 
 func (w *world) compareAggregates(t *testing.T) {

@@ -64,7 +64,7 @@ type Joiner struct {
 	series  map[string]*joined // by key
 	order   []*joined          // in order of appearance, so that sums are reproducible
 
-	searched metric.Timestamp // how far after the range NextQuery has got
+	searched metric.Timestamp // how far after the range nextQuery has got
 }
 
 // joined is a series in all tables so far.
@@ -72,7 +72,7 @@ type joined struct {
 	Edge
 	lead Point
 	led  bool
-	// hasSequel says that a table has had both a sample and the Sequel, so that no NextQuery is needed.
+	// hasSequel says that a table has had both a sample and the Sequel, so that no nextQuery is needed.
 	hasSequel bool
 }
 

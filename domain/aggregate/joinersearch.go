@@ -8,8 +8,57 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// The tables of a range do not show all that a Joiner needs of the samples outside it. This file has the queries for
-// the rest.
+// Surroundings is where a Joiner finds what the tables of a range do not show of the samples outside it.
+type Surroundings interface {
+	// IsArchived reports whether the shards no longer have the samples of a time.
+	IsArchived(at metric.Timestamp) bool
+	// EachTable passes tables that together cover the range of q to take: those of the shards and of the archive.
+	EachTable(q Query, take func(Table) error) error
+	// SearchArchive passes the archive's tables of a query to take, newer ones first. It may get the query again in
+	// between, and ends as soon as that is not needed.
+	SearchArchive(query func() (q Query, needed bool), take func(Table) error) error
+}
+
+// FindLeads finds the steps and the held values that lead into the range. It follows all calls of Add.
+func (j *Joiner) FindLeads(in Surroundings) error {
+	q := &j.builder.query
+	if active, needed := j.activeQuery(); needed && in.IsArchived(q.ActiveFrom()) {
+		if err := in.EachTable(active, j.addActive); err != nil {
+			return err
+		}
+	}
+	if q.HasHolds() {
+		if err := j.findLater(in); err != nil {
+			return err
+		}
+	}
+	return in.SearchArchive(j.leadQuery, j.addLeads)
+}
+
+// FindNeighbours finds the steps out of the range, and those across all of it, for a query that HasNeighbours. It
+// follows FindLeads. After an error of the surroundings, Table lacks only such steps.
+func (j *Joiner) FindNeighbours(in Surroundings) error {
+	if err := j.findLater(in); err != nil {
+		return err
+	}
+	if err := in.SearchArchive(j.gapQuery, j.addLeads); err != nil {
+		return err
+	}
+	for next, needed := j.nextQuery(); needed; next, needed = j.nextQuery() {
+		if err := in.EachTable(next, j.addNext); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findLater finds the series that continue after a range that ends in the archive.
+func (j *Joiner) findLater(in Surroundings) error {
+	if later, needed := j.laterQuery(); needed && in.IsArchived(j.builder.query.span.To()) {
+		return in.EachTable(later, j.addLater)
+	}
+	return nil
+}
 
 // newestEdges returns q for the newest sample of each series, as an edge. With DetailHolds that may be a stale marker.
 func (q Query) newestEdges(detail Detail) Query {
@@ -25,14 +74,14 @@ func (j *Joiner) leadsQuery() Query {
 	return j.builder.query.Earlier().newestEdges(DetailEnds)
 }
 
-// LeadQuery returns the query for the leads that are still missing, or false if none is needed. It is not for leads
-// that ActiveQuery finds.
-func (j *Joiner) LeadQuery() (Query, bool) {
+// leadQuery returns the query for the leads that are still missing, or false if none is needed. It is not for leads
+// that activeQuery finds.
+func (j *Joiner) leadQuery() (Query, bool) {
 	return j.leadQueryFor(func(s *joined) bool { return s.Holding != nil || j.isSampled(s) })
 }
 
-// GapQuery is LeadQuery for the counters without a sample in the range, which only a rate needs. It follows AddLater.
-func (j *Joiner) GapQuery() (Query, bool) {
+// gapQuery is leadQuery for the counters without a sample in the range, which only a rate needs.
+func (j *Joiner) gapQuery() (Query, bool) {
 	_, mayContinue := j.builder.query.Later()
 	return j.leadQueryFor(func(s *joined) bool {
 		return s.Holding == nil && !j.isSampled(s) && (mayContinue || !s.IsEmpty) && j.isInResult(s.Series)
@@ -75,8 +124,8 @@ func commonTags(series []*joined) (matchers []metric.Matcher) {
 	return matchers
 }
 
-// AddLeads takes a table of LeadQuery or GapQuery, for any part of its range.
-func (j *Joiner) AddLeads(t Table) error {
+// addLeads takes a table of leadQuery or gapQuery, for any part of its range.
+func (j *Joiner) addLeads(t Table) error {
 	for _, e := range t.Edges {
 		lead := e.Last
 		if e.Holding != nil {
@@ -89,9 +138,9 @@ func (j *Joiner) AddLeads(t Table) error {
 	return nil
 }
 
-// ActiveQuery returns the query for the leads from Query.ActiveFrom on, which count even if their series has no later
+// activeQuery returns the query for the leads from Query.ActiveFrom on, which count even if their series has no later
 // sample. It returns false if there are none. No table that the joiner gets may then have had leads.
-func (j *Joiner) ActiveQuery() (Query, bool) {
+func (j *Joiner) activeQuery() (Query, bool) {
 	q := j.builder.query
 	if !q.HasHolds() || q.ActiveFrom() == q.span.From() {
 		return Query{}, false
@@ -101,17 +150,17 @@ func (j *Joiner) ActiveQuery() (Query, bool) {
 	return leads, true
 }
 
-// AddActive takes a table of ActiveQuery, for any part of its range. It follows all calls of Add.
-func (j *Joiner) AddActive(t Table) error {
+// addActive takes a table of activeQuery, for any part of its range.
+func (j *Joiner) addActive(t Table) error {
 	for _, e := range t.Edges {
 		j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
 	}
-	return cmp.Or(j.builder.err, j.AddLeads(t))
+	return cmp.Or(j.builder.err, j.addLeads(t))
 }
 
-// LaterQuery returns the query for the series that have samples after the range, or false if they do not matter. It is
+// laterQuery returns the query for the series that have samples after the range, or false if they do not matter. It is
 // needless if the last table has had such edges; see Holding.Continues and Sequel.
-func (j *Joiner) LaterQuery() (Query, bool) {
+func (j *Joiner) laterQuery() (Query, bool) {
 	q, needed := j.builder.query.Later()
 	if q.hold.Limit > 0 { // The joiner has all series that can count.
 		if len(j.order) == 0 {
@@ -122,8 +171,8 @@ func (j *Joiner) LaterQuery() (Query, bool) {
 	return q.newestEdges(DetailEnds), needed
 }
 
-// AddLater takes a table of LaterQuery, for any part of its range. It follows all calls of Add and AddActive.
-func (j *Joiner) AddLater(t Table) error {
+// addLater takes a table of laterQuery, for any part of its range.
+func (j *Joiner) addLater(t Table) error {
 	for _, e := range t.Edges {
 		switch q := &j.builder.query; {
 		case q.HasHolds():
@@ -141,9 +190,9 @@ func (j *Joiner) AddLater(t Table) error {
 	return j.builder.err
 }
 
-// NextQuery returns a query for a time after the range, in which counters may have their next sample, or a stale marker
-// that ends their tail. Each call covers a longer time than the last, until it returns false. It follows AddLeads.
-func (j *Joiner) NextQuery() (Query, bool) {
+// nextQuery returns a query for a time after the range, in which counters may have their next sample, or a stale marker
+// that ends their tail. Each call covers a longer time than the last, until it returns false.
+func (j *Joiner) nextQuery() (Query, bool) {
 	const spanMin, growth = metric.Timestamp(3600 * microsPerSecond), 8
 	q, needed := j.builder.query.Later()
 	if !needed || !j.builder.query.HasNeighbours() {
@@ -161,7 +210,7 @@ func (j *Joiner) NextQuery() (Query, bool) {
 	return q.narrowedBy(commonTags(lacking)), true
 }
 
-// lacksSequel reports whether the time that NextQuery has not reached yet may change the rate of a series.
+// lacksSequel reports whether the time that nextQuery has not reached yet may change the rate of a series.
 func (j *Joiner) lacksSequel(s *joined) bool {
 	e, now := s.withLead(), j.builder.query.hold.Now
 	switch {
@@ -175,8 +224,8 @@ func (j *Joiner) lacksSequel(s *joined) bool {
 	return j.searched < now && e.tail().isAlive(now)
 }
 
-// AddNext takes a table of NextQuery, for any part of its range.
-func (j *Joiner) AddNext(t Table) error {
+// addNext takes a table of nextQuery, for any part of its range.
+func (j *Joiner) addNext(t Table) error {
 	for _, e := range t.Edges {
 		if s := j.series[e.Series.Key()]; s != nil {
 			e.Next, e.Continues = e.First, !e.IsEmpty

@@ -21,7 +21,7 @@ func (a *attempt) completeRates(
 	ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner,
 ) (aggregate.Table, error) {
 	var omissions optional.Archive
-	if err := a.findNeighbours(omissions.Allow(ctx), q, joiner); errors.Is(err, errState) {
+	if err := joiner.FindNeighbours(surroundings{attempt: a, ctx: omissions.Allow(ctx)}); errors.Is(err, errState) {
 		omissions.Omit(err)
 	} else if err != nil {
 		return aggregate.Table{}, err
@@ -34,20 +34,4 @@ func (a *attempt) completeRates(
 		table.Warnings = append(table.Warnings, warningArchivedTails)
 	}
 	return table, err
-}
-
-// findNeighbours finds the steps out of the range, and those across all of it, where the shards alone could not.
-func (a *attempt) findNeighbours(ctx context.Context, q aggregate.Query, joiner *aggregate.Joiner) error {
-	if err := a.findLater(ctx, q, joiner); err != nil {
-		return err
-	}
-	if err := a.findLeads(ctx, joiner.GapQuery, joiner.AddLeads); err != nil {
-		return err
-	}
-	for next, needed := joiner.NextQuery(); needed; next, needed = joiner.NextQuery() {
-		if err := a.eachTable(ctx, next, joiner.AddNext); err != nil {
-			return err
-		}
-	}
-	return nil
 }
