@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -22,6 +23,17 @@ type Tables interface {
 // In addition to the errors of tables, it returns ErrOverflow for a value out of range, and ErrTooManyWindows or
 // ErrTooManyCells if the windows without samples exceed the limits.
 func Compute(request Request, tables Tables) (Result, error) {
+	request.Query.keepsCrossed = request.fillsPastRates()
+	result, err := compute(request, tables)
+	if request.Query.keepsCrossed && (errors.Is(err, ErrTooManyCells) || tables.IsTooLarge(err)) {
+		request.Query.keepsCrossed = false
+		result, err = compute(request, tables)
+		result.Warnings = append(result.Warnings, warningNoCrossed)
+	}
+	return result, err
+}
+
+func compute(request Request, tables Tables) (Result, error) {
 	c := newComputation(request, tables)
 	if err := c.run(); err != nil {
 		return Result{}, err
@@ -59,7 +71,9 @@ type extent struct {
 
 func (e *extent) addWindows(t Table) {
 	for _, g := range t.Groups {
-		e.windows = e.windows.Hull(metric.Between(g.Cells[0].Start, g.Cells[len(g.Cells)-1].Start))
+		if len(g.Cells) > 0 {
+			e.windows = e.windows.Hull(metric.Between(g.Cells[0].Start, g.Cells[len(g.Cells)-1].Start))
+		}
 	}
 }
 
@@ -156,8 +170,9 @@ func (c *computation) readSamples() error {
 	if err != nil {
 		return err
 	}
-	// A group is returned only if it has samples in the range, even if steps lead across it.
-	t.Groups = slices.DeleteFunc(t.Groups, func(g Group) bool { return len(g.Cells) == 0 })
+	t.Groups = slices.DeleteFunc(t.Groups, func(g Group) bool {
+		return len(g.Cells) == 0 && !(q.keepsCrossed && g.Timeline.continuesAfter(q.span.To()))
+	})
 	c.kept = t.Groups
 	c.extent.hasNewSeries = c.extent.hasNewSeries || t.HasNewSeries
 	c.extent.addWindows(t)
@@ -203,10 +218,15 @@ func (c *computation) readHolds() error {
 		last := max(samples.First(), samples.Last()-1)
 		c.extent.windows = c.extent.windows.Hull(metric.Between(q.window.Start(samples.First()), q.window.Start(last)))
 	}
+	cuts := q.cutsOf(t.Groups, samples)
 	held, err := q.closeHolds(t.Groups, samples)
+	if err != nil {
+		return err
+	}
 	c.kept = withHolds(c.kept, held)
 	c.bytes += q.groupsBytes(held)
-	return err
+	c.warnOfCuts(cuts)
+	return nil
 }
 
 // withHolds returns the union of groups with samples and groups with the timelines of their values. All are ascending.

@@ -120,6 +120,41 @@ func TestOnlyRequestsWithoutHoldAreWarned(t *testing.T) {
 	}
 }
 
+func TestOpenEndIsWarnedOf(t *testing.T) {
+	const now = 24 * 3600
+	open := func(width int64, aggregations string) aggregate.Request {
+		req := between(t, 0, 24, width, aggregations)
+		req.Query = req.Query.Within(mustRange(t, 0, metric.TimestampMax))
+		req.Now, req.HoldLimit = metric.Timestamp(now*second), aggregate.HoldForever
+		return req
+	}
+	f := func(name string, req aggregate.Request, one trace, want bool) {
+		t.Helper()
+		result, err := search(req, one)
+		if got := strings.Contains(fmt.Sprint(result.Warnings), "to=now"); got != want || err != nil {
+			t.Errorf("%s: %q (%v), want a warning: %v", name, result.Warnings, err, want)
+		}
+	}
+	uptime, energy, stopped := open(0, "time_avg"), open(0, "count,integral"), hourly(t, "a", -76, 1, 6, 0)
+	f("a stopped pump", uptime, stopped, true)
+	f("its missing hours", open(1, "time_avg"), stopped, true)
+	f("one that has just stopped", uptime, hourly(t, "a", 1, 1, 9, 0, 11, 1, 23.5, 0), true)
+	f("no sample in the range", uptime, hourly(t, "a", -76, 1), true)
+	f("a regular sender that is overdue", energy, ticking(t, "a", -now, now/2, 600), true)
+
+	f("the same integral", energy, stopped, false)
+	f("the same average", uptime, hourly(t, "a", -76, 1, 6, 1), false)
+	f("a stale marker", uptime, hourly(t, "a", -76, 1, 6, 0, 7, metric.StaleMarker), false)
+	f("a late batch", energy, ticking(t, "a", now-600, now-110, 1), false)
+	for _, interval := range []int64{300, 3600, now} {
+		f("a regular sender", energy, ticking(t, "a", -5*now, now-interval-60, interval), false)
+	}
+	expired, relative := uptime, uptime
+	expired.HoldLimit, relative.EndsNow = hour, true
+	f("a value that has expired", expired, stopped, false)
+	f("a range up to now", relative, stopped, false)
+}
+
 func TestDeltaSeriesDoNotHold(t *testing.T) {
 	series, err := metric.ParseSeriesKey(`cpu{__temporality__="delta"}`)
 	if err != nil {

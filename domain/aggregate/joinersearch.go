@@ -88,13 +88,17 @@ func (j *Joiner) gapQuery() (Query, bool) {
 	})
 }
 
-// isInResult reports whether the group of a series has a sample in the range.
+// isInResult reports whether the group of a series has a sample in the range, or needs none.
 func (j *Joiner) isInResult(series metric.Series) bool {
 	tags := make([]string, len(j.builder.query.groupBy))
 	for i, key := range j.builder.query.groupBy {
 		tags[i], _ = series.Tags().Get(key)
 	}
-	g := j.builder.groups[groupKey(tags)]
+	key := groupKey(tags)
+	if q := &j.builder.query; q.keepsCrossed {
+		return !q.omits(key)
+	}
+	g := j.builder.groups[key]
 	return g != nil && len(g.cells) > 0
 }
 

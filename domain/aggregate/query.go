@@ -40,6 +40,9 @@ type Query struct { //nolint:recvcheck // immutable; methods that folds call for
 	narrowing Narrowing
 	memory    MemoryBudget
 	listed    map[string][]string // the tags of the only groups, by key; nil: all groups
+	// keepsCrossed says that the result also has the groups whose only part in the range is a step across all of it.
+	// Nodes always return them, so only the gateway needs it.
+	keepsCrossed bool
 }
 
 // QuerySpec holds the parameters of NewQuery.

@@ -25,6 +25,10 @@ const (
 const warningNoLookback = "rate omits series that have been silent for over two hours and have no sample in the " +
 	"range, because they exceed a limit; select fewer series, or use a longer range"
 
+// warningNoCrossed explains a filled rate without the groups of Query.keepsCrossed.
+const warningNoCrossed = "rate omits the groups that have samples before and after the range but none in it, " +
+	"because they exceed a limit; select fewer groups, or use wider windows"
+
 // IsRecent reports whether a time is less than four minutes before now, or later.
 func (h Hold) IsRecent(at metric.Timestamp) bool { return int64(h.Now-at) < recentMax.Microseconds() }
 
@@ -217,10 +221,16 @@ func (t *Timeline) rateIn(w period, in *integrals) (float64, error) {
 	return finite(rate)
 }
 
+// continuesAfter reports whether a step leads across the end of the range. t may be nil.
+func (t *Timeline) continuesAfter(to metric.Timestamp) bool {
+	return t != nil && !t.Samples.IsEmpty() && t.Samples.Last() > to
+}
+
 // rateOfRange returns the rate of a query without windows, given its integrals. It returns false where that is the sum
-// of the series' own slopes: for a single series, and for samples that all have the same time.
-func (t *Timeline) rateOfRange(in *integrals) (rate float64, ok bool) {
-	if t.Series < 2 || t.period.end <= t.period.start {
+// of the series' own slopes: for samples that all have the same time, and for a single series that ends in the range.
+// The period of that one shrinks at its end only, and may be little more than its last burst.
+func (t *Timeline) rateOfRange(in *integrals, to metric.Timestamp) (rate float64, ok bool) {
+	if (t.Series < 2 && !t.continuesAfter(to)) || t.period.end <= t.period.start {
 		return 0, false
 	}
 	return in.deltas + in.area/float64(t.period.end-t.period.start), true

@@ -39,6 +39,12 @@ func (req *Request) needsSamples() bool {
 	return slices.ContainsFunc(req.Aggregations, func(f Aggregation) bool { return !f.IsTimeWeighted() })
 }
 
+// fillsPastRates reports whether empty windows have a rate, in a range that a step can cross.
+func (req *Request) fillsPastRates() bool {
+	return req.Fill != FillNone && !req.Query.window.IsZero() && slices.Contains(req.Aggregations, Rate) &&
+		!req.beginsWithSamples() && req.Query.span.To() < req.Now
+}
+
 // samplesQuery returns the query for the partials of samples.
 func (req *Request) samplesQuery() Query {
 	detail := DetailOf(req.Aggregations) &^ req.Unknown

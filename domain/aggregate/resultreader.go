@@ -194,8 +194,8 @@ func (r *ResultReader) rate(i int, w period, hasSamples bool) (v Value, err erro
 	v.Aggregation = Rate
 	switch {
 	case r.query.window.IsZero():
-		rate, ok := t.rateOfRange(&in)
-		if !ok {
+		rate, ok := t.rateOfRange(&in, r.query.span.To())
+		if !ok && hasSamples {
 			return evaluate(&r.query, Rate, &r.group.Cells[0])
 		}
 		v.Number, err = finite(rate)

@@ -88,7 +88,7 @@ func definitionOf(req aggregate.Request, all []trace) overtime.Query {
 	return overtime.Query{
 		From: int64(from), To: int64(to), OpenFrom: from == metric.TimestampMin, OpenTo: to == metric.TimestampMax,
 		Now: int64(req.Now), EndsNow: req.EndsNow, Hold: req.HoldLimit, Passes: req.Query.Where().Passes,
-		Selected: seriesIn(all, nil),
+		Selected: seriesIn(all, nil), Fills: req.Fill != aggregate.FillNone,
 	}
 }
 

@@ -23,6 +23,7 @@ type Query struct {
 	OpenFrom, OpenTo bool  // the request has no such end
 	Now              int64
 	EndsNow          bool  // from is relative
+	Fills            bool  // the request has fill
 	Hold             int64 // 0: the default
 	Passes           func(value float64) bool
 	Selected         []Series // of all groups

@@ -29,12 +29,13 @@ func (q Query) Rate(group []Series, w Window) Rate {
 			inside = append(inside, upTo[max(0, first-1):])
 		}
 	}
-	if len(inside) == 0 {
+	first, last := extentOf(bounding)
+	continues := last > q.To
+	if len(inside) == 0 && !(continues && hasWindows && q.Fills) {
 		return Rate{}
 	}
-	first, last := extentOf(bounding)
 	part := q.extend(counters, Window{Start: first, End: last}, hasWindows)
-	if !hasWindows && (len(counters) == 1 || part.Start == part.End) {
+	if !hasWindows && ((len(counters) == 1 && !continues) || part.Start == part.End) {
 		return sumOfSlopes(inside)
 	}
 	isInstant := hasWindows && part.End <= q.To && part.End == max(part.Start, w.Start)
