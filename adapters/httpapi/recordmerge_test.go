@@ -52,7 +52,7 @@ func TestGoldenEvents(t *testing.T) {
 	f("a conflict in a batch", "/metrics", batch, merge.Append, merge.Added, merge.Conflict, merge.Unknown)
 	f("missing in an archived day", "/metrics", batch, merge.Append, merge.Added, merge.Rejected, merge.Added)
 	f("no timestamp", "/metrics", `{"metric_name":"order_cents","value":5,"id":"a"}`, 0)
-	f("a number as the ID", "/metrics", plain+`,"id":7}`, 0)
+	f("a fraction as the ID", "/metrics", plain+`,"id":7.0}`, 0)
 	f("an empty ID", "/metrics", plain+`,"id":""}`, 0)
 	golden(t, "events.txt", tr.String())
 }

@@ -101,11 +101,11 @@ func (o *objectFormat) decodeSample() (Sample, error) {
 // decodeLenient decodes a sample whose only defect is its time format: no offset, or a Unix timestamp in quotes.
 func (o *objectFormat) decodeLenient() (one Sample, ok bool) {
 	var s struct {
-		Name      string          `json:"metric_name"`
-		Value     *float64        `json:"value"`
-		Timestamp json.RawMessage `json:"timestamp"`
-		Tags      lenientTags     `json:"tags"`
-		ID        *string         `json:"id"`
+		Name      string           `json:"metric_name"`
+		Value     *float64         `json:"value"`
+		Timestamp json.RawMessage  `json:"timestamp"`
+		Tags      lenientTags      `json:"tags"`
+		ID        *json.RawMessage `json:"id"`
 	}
 	d := json.NewDecoder(bytes.NewReader(o.object))
 	d.DisallowUnknownFields()
@@ -125,9 +125,18 @@ func (o *objectFormat) decodeLenient() (one Sample, ok bool) {
 		one.Observation, err = metric.NewObservationAt(series, at, *s.Value)
 	}
 	if err == nil && s.ID != nil {
-		one.ID, err = metric.NewEventID([]byte(*s.ID))
+		one.ID, err = lenientID(*s.ID)
 	}
 	return one, err == nil
+}
+
+// lenientID returns the ID of decodeLenient, in the spellings that the server accepts.
+func lenientID(literal []byte) (metric.EventID, error) {
+	var text string
+	if json.Unmarshal(literal, &text) != nil {
+		return samplejson.IDLiteral(literal)
+	}
+	return metric.NewEventID([]byte(text))
 }
 
 // hasUnixTime reports whether the timestamp of a sample is a number.

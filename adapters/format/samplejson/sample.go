@@ -182,8 +182,26 @@ func (d *Decoder) optionalText(f *fields, name, expected string) (text []byte, g
 	return d.unescaped, given, nil
 }
 
+const idForm = "a string, or a whole number without a point or an exponent"
+
+// IDLiteral returns the event ID that a valid JSON value other than a string or null stands for.
+func IDLiteral(literal []byte) (metric.EventID, error) {
+	if !isWholeNumber(literal) {
+		return metric.EventID{}, fault.Field("id", "is "+fault.Excerpt(literal), idForm)
+	}
+	return metric.NewEventID(literal)
+}
+
 func (d *Decoder) readID(f *fields) error {
-	text, given, err := d.optionalText(f, "id", "a string")
+	if s := &d.scan; s.peek() == '-' || isDigit(s.peek()) {
+		start := s.pos
+		err := s.skipValue(0)
+		if err == nil && f.problem == nil {
+			f.id, f.problem = IDLiteral(s.data[start:s.pos])
+		}
+		return err
+	}
+	text, given, err := d.optionalText(f, "id", idForm)
 	if given && f.problem == nil {
 		f.id, f.problem = metric.NewEventID(text)
 	}

@@ -113,11 +113,14 @@ func TagLiteral(field string, literal []byte) (string, error) {
 	switch text := string(literal); {
 	case text == "null":
 		return "", nil
-	case text == "true", text == "false", len(bytes.TrimLeft(literal, "-0123456789")) == 0:
+	case text == "true", text == "false", isWholeNumber(literal):
 		return text, nil
 	}
 	return "", fault.Field(field, "is "+fault.Excerpt(literal), tagForm)
 }
+
+// isWholeNumber reports whether a valid JSON value is a number without a point or an exponent.
+func isWholeNumber(literal []byte) bool { return len(bytes.TrimLeft(literal, "-0123456789")) == 0 }
 
 // withoutUnset removes the tags with an empty value. A key that is both set and unset is an error.
 func withoutUnset(list []metric.Tag) ([]metric.Tag, error) {
