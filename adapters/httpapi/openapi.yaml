@@ -217,6 +217,7 @@ paths:
       description: For tools that take only a URL. The statement is the same as for POST.
       parameters:
         - {name: q, in: query, required: true, schema: {type: string, maxLength: 65536}, example: SHOW TABLES}
+        - &sqlParam {name: param, in: query, schema: {type: array, items: {type: string}}, description: "The values of $1, $2 and so on, as strings"}
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: csv}}
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
@@ -240,6 +241,7 @@ paths:
       description: The body is one read-only statement. Each metric is a table with the columns time and value, and one for each tag; so is promql(query, from, to, step). aggregate(metric, agg := 'rate', every := '5m') is the result of /aggregate as a table. SHOW TABLES, DESCRIBE, SUMMARIZE and EXPLAIN are also supported.
       parameters:
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: json}}
+        - *sqlParam
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/timeout"
@@ -250,6 +252,13 @@ paths:
             schema: {type: string, maxLength: 65536}
             example: SELECT host, avg(value) AS mean FROM cpu_usage WHERE time > now() - INTERVAL 1 HOUR GROUP BY host
           application/sql: {schema: {type: string, maxLength: 65536}}
+          application/json:
+            schema:
+              type: object
+              required: [statement]
+              properties:
+                statement: {type: string, maxLength: 65536}
+                parameters: {type: array, items: {nullable: true}, description: "The values of $1, $2 and so on: strings, numbers, booleans, null, or arrays of those"}
       responses: *sqlResult
 
   /series:
@@ -2141,7 +2150,7 @@ components:
         metric_name: {type: string, minLength: 1, maxLength: 4096}
         value: {type: number, format: double}
         timestamp: {type: string, format: date-time, description: Defaults to the time of receipt}
-        id: {type: string, nullable: true, minLength: 1, maxLength: 128, description: An event counts once for its series and timestamp and this ID}
+        id: {type: string, nullable: true, minLength: 1, maxLength: 128, description: An event counts once for its series and timestamp and this ID. A whole number is accepted too and stands for its digits}
         tags: {$ref: "#/components/schemas/Tags"}
     Sample:
       type: object

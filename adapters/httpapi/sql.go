@@ -16,7 +16,7 @@ import (
 
 // getSQL runs the statement in the parameter q, for tools that take only a URL. Its default format is CSV.
 func (s *Server) getSQL(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := params.Parse(r, "q", "format", "level", "freshness", "timeout")
+	p, err := params.Parse(r, "q", "param"+params.Repeatable, "format", "level", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
@@ -28,12 +28,12 @@ func (s *Server) getSQL(x *response.Exchange, r *http.Request, _ map[string]stri
 	if !given {
 		return fault.Field("q", "is missing", "a SELECT statement")
 	}
-	return s.serveSQL(x, r, p, text, form)
+	return s.serveSQL(x, r, p, withURLParameters(text, p), form)
 }
 
 // postSQL runs the statement in the body.
 func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := params.Parse(r, "format", "level", "freshness", "timeout")
+	p, err := params.Parse(r, "param"+params.Repeatable, "format", "level", "freshness", "timeout")
 	if err != nil {
 		return err
 	}
@@ -41,16 +41,20 @@ func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]str
 	if err != nil {
 		return err
 	}
-	text, err := s.readStatement(x, r)
+	body, err := s.readStatement(x, r)
 	if err != nil {
 		return err
 	}
-	return s.serveSQL(x, r, p, text, form)
+	sql, err := parseSQLBody(body, p)
+	if err != nil {
+		return err
+	}
+	return s.serveSQL(x, r, p, sql, form)
 }
 
 // serveSQL runs a SELECT statement, in which every metric is a table, and serves its result.
 func (s *Server) serveSQL(
-	x *response.Exchange, r *http.Request, p params.Params, text string, form resultFormat,
+	x *response.Exchange, r *http.Request, p params.Params, sql sqlRequest, form resultFormat,
 ) (err error) {
 	req := inbound.StatementRequest{Warn: func(warnings []string) {
 		for _, warning := range warnings {
@@ -60,13 +64,14 @@ func (s *Server) serveSQL(
 	if req.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}
-	if req.Statement, err = statement.New(text, form.format); err != nil {
+	if req.Statement, err = statement.New(sql.text, form.format); err != nil {
 		return err
 	}
-	if req.Statement, err = req.Statement.With(statement.Options{Caller: x.Caller.Key()}); err != nil {
+	options := statement.Options{Caller: x.Caller.Key(), Parameters: sql.parameters}
+	if req.Statement, err = req.Statement.With(options); err != nil {
 		return err
 	}
-	x.Statement = text
+	x.Statement = sql.text
 	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
@@ -79,26 +84,31 @@ func (s *Server) serveSQL(
 }
 
 // readStatement reads the body.
-func (s *Server) readStatement(x *response.Exchange, r *http.Request) (string, error) {
+func (s *Server) readStatement(x *response.Exchange, r *http.Request) ([]byte, error) {
 	if given := r.Header.Get("Content-Type"); given != "" {
 		switch media, _, _ := mime.ParseMediaType(given); media {
-		case "text/plain", "application/sql", "application/x-www-form-urlencoded": // curl -d sends the last one
+		case "text/plain", "application/sql", response.ContentTypeJSON:
+		case "application/x-www-form-urlencoded": // as curl -d sends it
 		default:
-			return "", fault.Newf(fault.Unsupported, "unsupported_media_type",
-				"cannot read Content-Type %.100q; send the statement as application/sql or text/plain", given)
+			return nil, fault.Newf(
+				fault.Unsupported,
+				"unsupported_media_type",
+				"cannot read Content-Type %.100q; send the statement as application/sql, text/plain or application/json",
+				given,
+			)
 		}
 	}
 	if compressed, err := admission.IsGzip(r.Header); err != nil || compressed {
-		return "", fault.New(fault.Unsupported, "unsupported_encoding",
+		return nil, fault.New(fault.Unsupported, "unsupported_encoding",
 			"cannot read a compressed statement; send it as it is")
 	}
-	body, done := s.bodies.SmallBody(x, r, statement.TextBytesMax+1) // one more, so that New sees that it is too long
+	body, done := s.bodies.SmallBody(x, r, SQLBodyBytesMax+1) // one more, so that the caller sees that it is too long
 	defer done()
 	text, err := io.ReadAll(body)
-	if err != nil && len(text) <= statement.TextBytesMax {
-		return "", admission.ReadFault(err)
+	if err != nil && len(text) <= SQLBodyBytesMax {
+		return nil, admission.ReadFault(err)
 	}
-	return string(text), nil
+	return text, nil
 }
 
 // resultFormat is an output format of SQL results.

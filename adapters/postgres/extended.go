@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -155,6 +156,9 @@ func (c *session) describeStatement(ctx context.Context, name string) error {
 	}
 	if err := c.infer(ctx, s); err != nil {
 		return err
+	}
+	for i, oid := range s.parameters {
+		s.parameters[i] = cmp.Or(oid, cstringOID)
 	}
 	c.send(&pgproto3.ParameterDescription{ParameterOIDs: s.parameters})
 	c.sendColumns(s.columns, nil)

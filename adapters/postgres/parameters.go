@@ -16,6 +16,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
+// cstringOID describes a parameter that takes its type from the context. asyncpg then sends a string, whereas it fails
+// on 0. pgx sends any value as text, whereas for the type text it rejects numbers and booleans.
+const cstringOID = 2275
+
 // parameterTypes has the OIDs that parameters may have.
 var parameterTypes = func() map[uint32]statement.Type {
 	types, byOID := maps.Clone(pgsql.Aliases), map[uint32]statement.Type{pgtype.UnknownOID: statement.Text}
@@ -26,6 +30,7 @@ var parameterTypes = func() map[uint32]statement.Type {
 		byOID[t.Array] = kind | statement.Array
 		byOID[t.OID] = kind
 	}
+	byOID[cstringOID] = statement.Unknown
 	return byOID
 }()
 
@@ -73,7 +78,7 @@ func (c *session) decodeParameters(
 		switch {
 		case !supported:
 			return nil, 0, failure(featureNotSupported, "$%d has the unsupported type %d; send it as text", i+1, oid)
-		case value.Null:
+		case value.Null, oid == cstringOID: // its binary format is the text
 		case codes.isBinary(i) && t&statement.Array != 0:
 			value.Text, err = arrayLiteralOf(c.types, encoded)
 		case codes.isBinary(i):
@@ -117,10 +122,7 @@ func literalOf(types *pgtype.Map, oid uint32, format int16, encoded []byte) (str
 	return fmt.Sprint(value), err
 }
 
-var (
-	errArray     = errors.New("expected an array of one dimension")
-	arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-)
+var errArray = errors.New("expected an array of one dimension")
 
 // arrayLiteralOf converts a binary array to the text format. Its header has the number of dimensions, flags, the OID of
 // the elements, and the length and lower bound of each dimension. Each element follows its own length.
@@ -147,7 +149,7 @@ func arrayLiteralOf(types *pgtype.Map, encoded []byte) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		text.WriteString(`,"` + arrayEscapes.Replace(element) + `"`)
+		text.WriteString("," + pgsql.QuoteElement(element))
 		rest = rest[length:]
 	}
 	return "{" + strings.TrimPrefix(text.String(), ",") + "}", nil

@@ -136,6 +136,7 @@ var queryLimits = []limit{
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"parameters of a statement", statement.ParametersMax, errArgument},
 	{"their values in total", ByteSize(statement.ParameterBytesMax), errArgument},
+	{"a statement with its parameters in JSON", ByteSize(httpapi.SQLBodyBytesMax), errArgument},
 	{"a row of a result over the PostgreSQL protocol", ByteSize(sqlrows.RowBytesMax), sqlrows.ErrRowTooLarge},
 	{"arguments of a call of aggregate(), as a query string", ByteSize(wire.QueryBytesMax), wire.ErrQueryTooLong},
 	{"values that WHERE compares the tags of a table with", ByteSize(wire.FieldsBytesMax), wire.ErrFieldsTooLong},

@@ -27,6 +27,8 @@ type TableSource interface {
 	Metrics(ctx context.Context) ([]string, error)
 	// TagKeys returns the keys of the tags that the metric's series have, ascending, and whether the metric exists.
 	TagKeys(ctx context.Context, name metric.Metric) (keys []string, exists bool, err error)
+	// HasTagValue reports whether a series of the metric has one of these values of a tag.
+	HasTagValue(ctx context.Context, name metric.Metric, key string, values []string) (bool, error)
 	// Count returns the number of selected samples with a finite value.
 	Count(ctx context.Context, selector rawdata.Selector) (int64, error)
 	// Newest finds the newest finite samples of each group. Its errors are those of Aggregate, and

@@ -29,3 +29,8 @@ func ParseArray(text string) (elements []statement.Parameter, valid bool) {
 	}
 	return elements, true
 }
+
+var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// QuoteElement returns a string as an element of such an array.
+func QuoteElement(text string) string { return `"` + elementEscapes.Replace(text) + `"` }

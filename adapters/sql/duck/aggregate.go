@@ -23,8 +23,9 @@ const aggregateTable = "aggregate_table"
 
 // The columns that aggregate() has with windows, besides columnTime.
 const (
-	columnWindowEnd = "window_end"
-	columnPartial   = "partial"
+	columnWindowEnd  = "window_end"
+	columnPartial    = "partial"
+	columnLocalStart = "local_start" // only if the statement names it
 )
 
 // columnParameters are the comma-separated parameters of GET /aggregate whose values name columns.
@@ -40,6 +41,7 @@ func (r *run) replaceAggregateCalls(parsed node) (node, error) {
 	if err := r.keepNames(parsed, func(n node) bool { return n.text(keyType) == typeTableFunction }); err != nil {
 		return nil, err
 	}
+	r.localStarts = namesLocalStart(parsed)
 	for i, item := range items {
 		call := item.child(keyFunction)
 		arguments := nodes(call.list(keyChildren))
@@ -59,6 +61,15 @@ func (r *run) replaceAggregateCalls(parsed node) (node, error) {
 		item[keyAlias] = cmp.Or(item.text(keyAlias), name)
 	}
 	return r.replace(parsed)
+}
+
+// namesLocalStart reports whether a statement refers to columnLocalStart, and not to a column of its own with that name.
+func namesLocalStart(parsed node) bool {
+	defines := func(n node) bool {
+		return (sameName(n.text(keyAlias), columnLocalStart) && !namesColumn(n, columnLocalStart)) ||
+			listsName(n, keyColumnNameAlias, columnLocalStart) || listsName(n, keyAliases, columnLocalStart)
+	}
+	return namesColumn(parsed, columnLocalStart) && len(parsed.find(defines)) == 0
 }
 
 var errAggregateUsage = fault.New(fault.Invalid, CodeInvalid, "aggregate() takes a metric and then named arguments, "+
@@ -95,8 +106,10 @@ func (r *run) bindAggregate(arguments []mapping.Value) (*table, error) {
 		return t, nil
 	}
 	response, err := r.do(wire.Request{
-		AggregateTable: &wire.AggregateTable{Query: query, Now: r.now, OnlyColumns: r.format == statement.Schema},
-		BytesMax:       r.heldBytesLeft.Load(),
+		AggregateTable: &wire.AggregateTable{
+			Query: query, Now: r.now, OnlyColumns: r.format == statement.Schema, LocalStarts: r.localStarts,
+		},
+		BytesMax: r.heldBytesLeft.Load(),
 	})
 	if err != nil {
 		return nil, err
@@ -105,14 +118,14 @@ func (r *run) bindAggregate(arguments []mapping.Value) (*table, error) {
 	for _, warning := range response.Warnings {
 		r.warn(warning)
 	}
-	t := heldTable(aggregateColumns(response.Layout), response.Series)
+	t := heldTable(r.aggregateColumns(response.Layout), response.Series)
 	r.aggregates[query] = t
 	r.steps = append(r.steps, aggregateStep(query, t.rows))
 	return t, nil
 }
 
 // aggregateColumns returns the columns of aggregate(), whose series wire.AggregateTable describes.
-func aggregateColumns(layout wire.Layout) []column {
+func (r *run) aggregateColumns(layout wire.Layout) []column {
 	var window, values []column
 	for i, f := range layout.Aggregations {
 		c := column{name: f.String(), kind: mapping.TypeDouble, measure: i + 1, nanIsNull: true}
@@ -130,5 +143,10 @@ func aggregateColumns(layout wire.Layout) []column {
 	}
 	// Tags called time and value have the same names as in their metric's table.
 	tags := tagColumns(layout.GroupBy, slices.Concat(columnsOf(nil), window, values))
+	isTaken := slices.ContainsFunc(tags, func(c column) bool { return sameName(c.name, columnLocalStart) })
+	if r.localStarts && layout.HasWindows && !isTaken {
+		values = append(values,
+			column{name: columnLocalStart, kind: mapping.TypeTimestamp, measure: len(layout.Aggregations) + 2})
+	}
 	return slices.Concat(window, tags, values)
 }

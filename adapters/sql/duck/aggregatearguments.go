@@ -55,12 +55,12 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 		}
 		return nil
 	}
-	texts := textsOf(value)
+	texts, err := textsOf(argument, value)
 	switch {
 	case name == "fill" && mapping.IsNullValue(value):
 		to.Add(name, "null")
-	case len(texts) == 0: // Without the parameter, a filter for no customer would select all of them.
-		return fault.Field(argument, "is NULL, has a NULL, or is an empty list", "a value, or no such argument")
+	case err != nil:
+		return err
 	case columnParameters[name]:
 		to.Add(name, strings.Join(texts, ","))
 	default:
@@ -94,24 +94,37 @@ func parameterName(argument string) string {
 	return foldCase(argument)
 }
 
-// textsOf returns a value, or the elements of a list, as the API spells them. It returns none if there is a NULL.
-func textsOf(value mapping.Value) (texts []string) {
-	if mapping.IsNullValue(value) {
-		return nil
+// textsOf returns the value of an argument as the API spells it, or the elements of a list or of a row, such as
+// ('a', 'b').
+func textsOf(argument string, value mapping.Value) (texts []string, err error) {
+	var count mapping.IdxT
+	elementAt := mapping.GetListChild
+	switch kind := typeOfValue(value); {
+	case mapping.IsNullValue(value):
+	case kind == mapping.TypeList:
+		count = mapping.GetListSize(value)
+	case kind == mapping.TypeStruct && mapping.StructTypeChildName(mapping.GetValueType(value), 0) == "":
+		count = mapping.StructTypeChildCount(mapping.GetValueType(value))
+		elementAt = mapping.GetStructChild
+	case kind == mapping.TypeStruct, kind == mapping.TypeMap, kind == mapping.TypeArray:
+		return nil, fault.Field(argument, "is a struct, a map, or an array of a fixed size",
+			"a value, or a list such as ['a', 'b']")
+	default:
+		return []string{textOf(value)}, nil
 	}
-	if typeOfValue(value) != mapping.TypeList {
-		return []string{textOf(value)}
+	if count == 0 { // Without the parameter, a filter for no customer would select all of them.
+		return nil, fault.Field(argument, "is NULL, has a NULL, or is an empty list", "a value, or no such argument")
 	}
-	for i := range mapping.GetListSize(value) {
-		element := mapping.GetListChild(value, i)
-		some := textsOf(element)
+	for i := range count {
+		element := elementAt(value, i)
+		some, err := textsOf(argument, element)
 		mapping.DestroyValue(&element)
-		if some == nil {
-			return nil
+		if err != nil {
+			return nil, err
 		}
 		texts = append(texts, some...)
 	}
-	return texts
+	return texts, nil
 }
 
 func typeOfValue(value mapping.Value) mapping.Type {

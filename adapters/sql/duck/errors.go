@@ -2,6 +2,7 @@ package duck
 
 import (
 	"encoding/json"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -49,9 +50,22 @@ func engineError(sql, text string) *fault.Error {
 	}
 	message, _, _ := strings.Cut(r.Message, "\nCandidate")
 	message, _, _ = strings.Cut(message, "\n\nLINE")
-	return at(fault.New(fault.Invalid, CodeInvalid, strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))),
-		r.Position)
+	message = strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))
+	if textAsNumber.MatchString(message) {
+		message += hintTagsAreText
+	}
+	return at(fault.New(fault.Invalid, CodeInvalid, message), r.Position)
 }
+
+// textAsNumber matches the errors of comparing a column of strings with a number.
+var textAsNumber = regexp.MustCompile(`^Could not convert string .* to (INT\d+|DOUBLE|DECIMAL\S*) when casting from|` +
+	`^Cannot (compare|mix) values of type (VARCHAR and (type )?` + numberType + `|` + numberType + ` and (type )?VARCHAR)`)
+
+const (
+	numberType      = `(INTEGER|SMALLINT|BIGINT|DOUBLE|DECIMAL)\S*`
+	hintTagsAreText = "; tags are text: write tag = '42' for one value, tag::BIGINT >= 500 for a range, or " +
+		"TRY_CAST(tag AS BIGINT) if some are not numbers"
+)
 
 // noMetric returns the error for a table that does not exist.
 func noMetric(name, position string) *fault.Error {

@@ -1,7 +1,6 @@
 package duck
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
@@ -16,11 +15,8 @@ var idColumn = column{name: metric.EventIDColumn, kind: mapping.TypeVarchar}
 // withIDs adds idColumn to the columns of a metric if the statement names it, so that it changes no other SELECT *.
 // A tag keeps the name.
 func withIDs(columns []column, parsed node) []column {
-	isID := func(name any) bool { return sameName(fmt.Sprint(name), idColumn.name) }
-	uses := parsed.find(func(n node) bool {
-		return slices.ContainsFunc(n.list(keyColumnNames), isID) || slices.ContainsFunc(n.list(keyUsingColumns), isID)
-	})
-	if len(uses) == 0 || slices.ContainsFunc(columns, func(c column) bool { return isID(c.name) }) {
+	isID := func(c column) bool { return sameName(c.name, idColumn.name) }
+	if !namesColumn(parsed, idColumn.name) || slices.ContainsFunc(columns, isID) {
 		return columns
 	}
 	return append(columns, idColumn)

@@ -138,7 +138,7 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 		return
 	}
 	for _, c := range t.columns {
-		if c.kind == mapping.TypeTimestamp && f.db.current.instants {
+		if c.kind == mapping.TypeTimestamp && f.db.current.instants && c.name != columnLocalStart {
 			c.kind = mapping.TypeTimestampTZ
 		}
 		kind := mapping.CreateLogicalType(c.kind)

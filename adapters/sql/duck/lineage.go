@@ -25,6 +25,7 @@ type lineage struct {
 	parameter  origin            // of the current lambda
 
 	originOf func(expression node) origin
+	boundsOf func(aggregateCall node) origin // of its columns time and window_end
 	// zoneless has the offsets of the casts to PostgreSQL's timestamp. It is nil in DuckDB's dialect.
 	zoneless map[int]bool
 }
@@ -71,7 +72,7 @@ func (r *run) plan(parsed node) (node, error) {
 // trace sets the lineage of r.sql, whose tree is parsed, if anything depends on it.
 func (r *run) trace(parsed node) {
 	r.lineage = newLineage()
-	needed := len(parsed.find(isSum))+len(parsed.find(convertsZone)) > 0
+	needed := r.localStarts || len(parsed.find(isSum))+len(parsed.find(convertsZone)) > 0
 	if r.dialect == statement.PostgreSQL {
 		r.lineage.zoneless = map[int]bool{}
 		for _, cast := range parsed.find(func(n node) bool { return castsTo(n, plainTimestamps...) }) {
@@ -108,6 +109,7 @@ func newLineage() *lineage {
 		calls: map[int]bool{}, summed: map[int]bool{}, tables: map[int][]origin{}, generators: map[string]origin{},
 	}
 	l.originOf = l.expression
+	l.boundsOf = func(node) origin { return fromUTC }
 	return l
 }
 
@@ -192,9 +194,14 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 	hasSamples := strings.HasPrefix(name, "samples_") || strings.HasPrefix(name, "promql_")
 	for _, c := range nodes(get.list(keyColumnIndexes)) {
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
-		if (hasSamples && c.number(keyIndex) == 0) || isWindowBound(get, c.number(keyIndex)) {
+		switch i := c.number(keyIndex); {
+		case hasSamples && i == 0:
 			from = fromUTC
-		} else if name != "generate_series" && len(arguments) == 0 {
+		case isWindowBound(get, i) && slices.Index(get.list("names"), any(columnLocalStart)) == i:
+			from = fromLocal
+		case isWindowBound(get, i):
+			from = l.boundsOf(get)
+		case name != "generate_series" && len(arguments) == 0:
 			from |= fromFloat | fromBigint
 		}
 		columns = append(columns, from)

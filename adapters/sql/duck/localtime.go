@@ -30,7 +30,8 @@ const (
 func isAtTimeZone(n node) bool { return strings.EqualFold(n.text(keyFunctionName), atTimeZone) }
 
 func convertsZone(n node) bool {
-	return isAtTimeZone(n) || strings.EqualFold(n.text(keyFunctionName), "local_time")
+	return isAtTimeZone(n) || strings.EqualFold(n.text(keyFunctionName), "local_time") ||
+		sameName(lastName(n), columnLocalStart)
 }
 
 // comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset.

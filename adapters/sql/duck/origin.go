@@ -7,7 +7,7 @@ import (
 )
 
 // origin is the set of things that a value of a plan is computed from.
-type origin uint8
+type origin uint16
 
 const (
 	fromUTC      origin = 1 << iota // the time of a sample, or another instant
@@ -19,6 +19,9 @@ const (
 	// Only the results of sum and avg themselves have one of these.
 	sumOfDoubles
 	sumOfExactType
+	// Only windowZone uses these, for the bounds of windows as the clocks of their own zone, or of another, show them.
+	boundInOwnZone
+	boundInOtherZone
 )
 
 func (o origin) isLocal() bool { return o&fromLocal != 0 || o&(fromZoneless|fromUTC) == fromZoneless }
@@ -55,7 +58,7 @@ func (l *lineage) expressions(value any) (origins []origin) {
 
 // expression returns the origin of an expression of the plan, and marks the calls in it.
 func (l *lineage) expression(n node) (from origin) {
-	switch class := n.text("expression_class"); {
+	switch class := n.text(keyExpressionClass); {
 	case class == "BOUND_COLUMN_REF":
 		from = l.column(n)
 	case class == "BOUND_REF":
@@ -147,11 +150,13 @@ func isConversion(n node) bool { return n.text(keyName) == atTimeZone && len(n.l
 
 var utcNames = setOf("utc uct gmt gmt0 gmt+0 gmt-0 utc+0 utc-0 greenwich universal zulu")
 
+func isUTC(zone string) bool { return utcNames[strings.TrimPrefix(strings.ToLower(zone), "etc/")] }
+
+// firstString returns the first argument of a call in a plan if it is a constant string, or else "".
+func firstString(call node) string { return call.item(keyChildren, 0).child(keyValue).text(keyValue) }
+
 // hasZoneUTC reports whether an expression is AT TIME ZONE 'UTC'.
-func hasZoneUTC(n node) bool {
-	zone := strings.ToLower(n.item(keyChildren, 0).child(keyValue).text(keyValue))
-	return isConversion(n) && utcNames[strings.TrimPrefix(zone, "etc/")]
-}
+func hasZoneUTC(n node) bool { return isConversion(n) && isUTC(firstString(n)) }
 
 // conversion returns the origin of AT TIME ZONE, which turns a TIMESTAMP into an instant and an instant into a local
 // time.

@@ -3,6 +3,7 @@ package duck
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -284,6 +285,17 @@ func tableCalls(parsed node, name string) []node {
 	return parsed.find(func(n node) bool {
 		return n.text(keyType) == typeTableFunction && sameName(n.child(keyFunction).text(keyFunctionName), name)
 	})
+}
+
+// namesColumn reports whether a statement, or a part of it, refers to a column.
+func namesColumn(part node, name string) bool {
+	refers := func(n node) bool { return listsName(n, keyColumnNames, name) || listsName(n, keyUsingColumns, name) }
+	return len(part.find(refers)) > 0
+}
+
+// listsName reports whether a list of names in n has this one.
+func listsName(n node, key, name string) bool {
+	return slices.ContainsFunc(n.list(key), func(listed any) bool { return sameName(fmt.Sprint(listed), name) })
 }
 
 // withNames returns the names that the WITH clauses of a statement define, in lower case. They may hide tables.

@@ -29,6 +29,7 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	}
 	r.written = written{sql: r.sql, tree: parsed.clone(), rounded: map[string]bool{}}
 	r.parameterCount = countParameters(parsed)
+	dropDatabaseNames(parsed)
 	t := &translation{run: r, start: start, withNames: withNames(parsed)}
 	for _, step := range []func(node) error{
 		t.foldTableNames, t.resolveSpellings, t.foldEmpty, t.resolveImplicitNames, t.markWholeRows, t.expressions,
@@ -56,7 +57,6 @@ func (r *run) beginPostgres(start wire.Start) error {
 	r.zone = cmp.Or(r.session.Settings[pgsql.TimeZone], zoneUTC)
 	r.instants = true
 	r.macros = map[string]bool{}
-	r.arrays = map[int]bool{}
 	r.renderer.numeric = typeNumeric
 	sql := "SET default_null_order = 'nulls_last_on_asc_first_on_desc'; CREATE TYPE " + typeNumeric + " AS DOUBLE"
 	if r.zone == zoneUTC {

@@ -2,8 +2,26 @@ package duck
 
 import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
+
+// bindArrays gives the array parameters of a statement in DuckDB's dialect the meaning that they have in PostgreSQL's.
+// It returns the tree of the statement to run, and sets its SQL.
+func (r *run) bindArrays(parsed node, start wire.Start) (node, error) {
+	for _, n := range parsed.find(func(n node) bool { return castsTo(n, "LIST") || takesArray[n.text(keyFunctionName)] }) {
+		n.each(func(operand node) {
+			if isParameter(operand) {
+				operand[arrayOperand] = true
+			}
+		})
+	}
+	t := &translation{run: r, start: start}
+	if err := r.rewriteEach(parsed, t.replacementOfArray); err != nil {
+		return nil, err
+	}
+	return r.replace(parsed)
+}
 
 // replacementOfArray turns array parameters and literals into lists of their elements, and = ANY of a list into IN.
 // Each element then takes its type from the context, and a condition on a tag is pushed down.

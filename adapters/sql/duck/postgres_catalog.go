@@ -147,6 +147,9 @@ func (t *translation) isEmpty(query node) bool {
 	}
 	items, _ := requiredItems(query.child(keyFromTable))
 	return slices.ContainsFunc(items, func(item node) bool {
+		if t.catalogName(item) == "pg_proc" { // Its rows serve only to look up types.
+			return len(query.find(func(n node) bool { return sameName(lastName(n), "typreceive") })) == 0
+		}
 		return library().empty[t.catalogName(item)] || t.isEmpty(item.child(keySubquery).child(keyNode))
 	}) && !slices.ContainsFunc(nodes(query.list(keySelectList)), hasAggregate)
 }

@@ -31,11 +31,11 @@ type definitions struct {
 	macros     map[string]definition
 	overloaded map[string][]string // the files that have overloads, by function/arguments
 	tables     map[string]string   // their queries
-	empty      map[string]bool     // the tables whose rows no statement lists
+	empty      map[string]bool     // the tables without rows
 }
 
 var library = sync.OnceValue(func() definitions {
-	d := definitions{map[string]definition{}, map[string][]string{}, map[string]string{}, setOf("pg_proc")}
+	d := definitions{map[string]definition{}, map[string][]string{}, map[string]string{}, map[string]bool{}}
 	create := regexp.MustCompile(`^(\w+) ("[^"]+"|[\w.]+)`)
 	files, _ := postgresFiles.ReadDir("postgres") // embedded files cannot fail
 	for _, file := range files {

@@ -12,6 +12,23 @@ func inMetricSchema(table node) bool {
 	return schema == "" || sameName(schema, "main") || sameName(schema, schemaPublic) || sameName(schema, "memory")
 }
 
+// dropDatabaseNames turns metrics.public.cpu into public.cpu. The PostgreSQL port has one database under any name, and
+// ODBC's driver qualifies tables with that of the login.
+func dropDatabaseNames(parsed node) {
+	databases := map[string]bool{}
+	parsed.walk(func(n node) {
+		if n.text(keyType) == typeTable && sameName(n.text(keySchemaName), schemaPublic) {
+			databases[foldCase(n.text(keyCatalogName))] = true
+			n[keyCatalogName] = ""
+		}
+	})
+	parsed.walk(func(n node) {
+		if path := n.list(keyColumnNames); len(path) == 4 && databases[foldCase(fmt.Sprint(path[0]))] {
+			n[keyColumnNames] = path[1:]
+		}
+	})
+}
+
 // createViews makes a table function available under the name of its metric, in the schemas that a statement uses.
 func (i *instance) createViews(parsed node, name, call string) error {
 	view := quoteName(name) + " AS FROM " + call
@@ -27,7 +44,7 @@ func (i *instance) createViews(parsed node, name, call string) error {
 // public.cpu.value, it omits the qualifier.
 func columnPath(reference, table node) []any {
 	path := reference.list(keyColumnNames)
-	qualified := []string{table.text("catalog_name"), table.text(keySchemaName), table.text(keyTableName)}
+	qualified := []string{table.text(keyCatalogName), table.text(keySchemaName), table.text(keyTableName)}
 	if len(path) < 3 || len(path) > len(qualified)+1 || table.text(keyAlias) != "" {
 		return path
 	}

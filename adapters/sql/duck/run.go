@@ -63,7 +63,8 @@ type run struct {
 	results  map[statement.PromQL]*table
 	labels   []string // the names of columns in a statement that calls promql()
 
-	aggregates map[string]*table // the results of aggregate(), by query string
+	aggregates  map[string]*table // the results of aggregate(), by query string
+	localStarts bool              // they have columnLocalStart
 
 	steps []step // what the nodes computed, for EXPLAIN
 
@@ -109,7 +110,7 @@ func (d *Database) attempt(start wire.Start, source Source, past restarts) error
 		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
 		aggregates: map[string]*table{}, dialect: start.Dialect, format: start.Format, now: start.Now, zone: zoneUTC,
-		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames,
+		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames, arrays: map[int]bool{},
 	}
 	if r.ignoresCase {
 		r.warn(warningInexactNames)
@@ -138,7 +139,18 @@ func (r *run) parse(text string, start wire.Start) (node, error) {
 	}
 	locate(parsed, charactersOf(text))
 	r.sql = r.db.trimTerminator(text)
-	return parsed, r.db.rejectCalls(parsed)
+	if err := r.db.rejectCalls(parsed); err != nil || len(start.Parameters) == 0 {
+		return parsed, err
+	}
+	if count := countParameters(parsed); len(start.Parameters) > count {
+		return nil, fault.Newf(
+			fault.Invalid,
+			CodeInvalid,
+			"the parameter $%d has a value, but is not in the statement; write it without quotes, and in a shell as \\$%[1]d",
+			count+1,
+		)
+	}
+	return r.bindArrays(parsed, start)
 }
 
 // prepare creates what a statement refers to, and binds its parameters. It returns the tree, and sets r.sql.
@@ -220,6 +232,7 @@ func (r *run) execute(start wire.Start) error {
 		}
 		return r.writeTyped(start.Format)
 	}
+	r.warnOfWindowZones(parsed)
 	if parsed, err = r.typeLiterals(parsed); err != nil {
 		return err
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -17,7 +19,7 @@ import (
 func (c *session) sendAggregateTable(
 	ctx context.Context, call *wire.AggregateTable, bytesLeft int64,
 ) (response wire.Trailer, err error) {
-	request, err := requestOf(call)
+	request, zone, err := requestOf(call)
 	if err != nil {
 		return response, withArgumentNames(fault.From(err))
 	}
@@ -28,12 +30,19 @@ func (c *session) sendAggregateTable(
 	if call.OnlyColumns {
 		return response, nil
 	}
+	if response.Warnings, err = c.checkFilters(ctx, request.Query); err != nil {
+		return response, err
+	}
 	result, err := c.source.Aggregate(ctx, request)
 	if err != nil {
 		return response, err
 	}
 	defer result.Release()
 	rows := windowRows{measures: make([][]uint64, len(request.Aggregations)+1)}
+	if call.LocalStarts {
+		rows.zone = &zone
+		rows.measures = append(rows.measures, nil)
+	}
 	for r := result.Read(); r.NextGroup(); {
 		group := rows.group(r)
 		bytesLeft -= group.Bytes()
@@ -47,7 +56,7 @@ func (c *session) sendAggregateTable(
 			return response, err
 		}
 	}
-	response.Warnings = result.Warnings
+	response.Warnings = append(response.Warnings, result.Warnings...)
 	if result.Truncated {
 		response.Warnings = append(response.Warnings,
 			fmt.Sprintf("aggregate() of %s is truncated by its limit of %d", request.Query.Metric(), request.Limit))
@@ -56,21 +65,21 @@ func (c *session) sendAggregateTable(
 }
 
 // requestOf parses a call as GET /aggregate does.
-func requestOf(call *wire.AggregateTable) (aggregate.Request, error) {
+func requestOf(call *wire.AggregateTable) (aggregate.Request, calendar.Zone, error) {
 	p, err := params.ParseTimed(call.Query, call.Now, params.OfAggregate...)
 	if err != nil {
-		return aggregate.Request{}, err
+		return aggregate.Request{}, p.Zone, err
 	}
 	names := p.All("metric")
 	if len(names) > 1 {
-		return aggregate.Request{}, fault.Field("metric", "is given more than once",
+		return aggregate.Request{}, p.Zone, fault.Field("metric", "is given more than once",
 			"a call of aggregate() for each metric")
 	}
 	requests, err := p.AggregateRequests(names)
 	if err != nil {
-		return aggregate.Request{}, err
+		return aggregate.Request{}, p.Zone, err
 	}
-	return requests[0].Request, nil
+	return requests[0].Request, p.Zone, nil
 }
 
 // withArgumentNames returns an error of the parser with the names that a statement uses.
@@ -88,6 +97,7 @@ type windowRows struct {
 	starts   []int64
 	partial  []float64
 	measures [][]uint64
+	zone     *calendar.Zone // nil without local starts
 }
 
 // group returns the rows of the reader's group, as wire.AggregateTable describes them.
@@ -96,7 +106,6 @@ func (w *windowRows) group(r *aggregate.ResultReader) wire.Series {
 	for i := range w.measures {
 		w.measures[i] = w.measures[i][:0]
 	}
-	ends := &w.measures[len(w.measures)-1]
 	for r.NextWindow() {
 		var partial float64
 		if r.IsCut() {
@@ -104,7 +113,13 @@ func (w *windowRows) group(r *aggregate.ResultReader) wire.Series {
 		}
 		w.starts = append(w.starts, int64(r.Start))
 		w.partial = append(w.partial, partial)
-		*ends = append(*ends, uint64(r.End))
+		times := w.measures[len(r.Values):]
+		times[0] = append(times[0], uint64(r.End))
+		if w.zone != nil {
+			local := w.zone.Time(r.Start)
+			_, offset := local.Zone()
+			times[1] = append(times[1], uint64(local.Add(time.Duration(offset)*time.Second).UnixMicro()))
+		}
 		for i, v := range r.Values {
 			w.measures[i] = append(w.measures[i], bitsOf(v))
 		}

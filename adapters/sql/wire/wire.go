@@ -143,6 +143,7 @@ type AggregateTable struct {
 	Query       string // the query string
 	Now         time.Time
 	OnlyColumns bool // nothing is computed
+	LocalStarts bool // a last measure has the window's start in local time
 }
 
 // ArgumentNames has the names that aggregate() gives to the common parameters that are keywords of SQL.

@@ -80,6 +80,16 @@ func (t *tables) TagKeys(ctx context.Context, name metric.Metric) (keys []string
 	return nil, len(found.Items) > 0, err
 }
 
+// HasTagValue implements outbound.TableSource.
+func (t *tables) HasTagValue(ctx context.Context, name metric.Metric, key string, values []string) (bool, error) {
+	matchers, err := metric.NewSelection([]metric.Matcher{{Key: key, Op: metric.MatchAnyOf, Values: values}})
+	if err != nil {
+		return false, err
+	}
+	found, err := t.list(ctx, metric.ListingSpec{Kind: metric.ListMetrics, Metric: name, Matchers: matchers, Limit: 1})
+	return len(found.Items) > 0, err
+}
+
 func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
 	return t.listFor(t.schema.Allow(ctx), spec, calendar.AllTime())
 }
@@ -174,6 +184,11 @@ func (g given) Next(_ context.Context, use func(*rawdata.Series) error) (more bo
 
 // Metrics implements outbound.TableSource.
 func (given) Metrics(context.Context) ([]string, error) { return nil, errors.ErrUnsupported }
+
+// HasTagValue implements outbound.TableSource.
+func (given) HasTagValue(context.Context, metric.Metric, string, []string) (bool, error) {
+	return false, errors.ErrUnsupported
+}
 
 // Count implements outbound.TableSource.
 func (given) Count(context.Context, rawdata.Selector) (int64, error) { return 0, errors.ErrUnsupported }

@@ -5,8 +5,9 @@ CREATE MACRO pg_column_types() AS TABLE FROM (VALUES
   ('TIMESTAMP', 1184, 'timestamptz', 'timestamp with time zone', 8), ('DOUBLE', 701, 'float8', 'double precision', 8),
   ('VARCHAR', 25, 'text', 'text', -1)) t(data_type, type_oid, type_name, sql_name, bytes);
 CREATE MACRO pg_types() AS TABLE
-  SELECT t[1] AS oid, t[2] AS typname, t[4] AS typlen, t[5] AS typcategory, 0 AS typelem, t[6] AS typarray
-  FROM unnest($types) u(t) UNION ALL SELECT t[6], '_' || t[2], -1, 'A', t[1], 0 FROM unnest($types) u(t);
+  SELECT t[1] AS oid, t[2] AS typname, t[4] AS typlen, t[5] AS typcategory, 0 AS typelem, t[6] AS typarray,
+    10000 + t[1] AS typreceive
+  FROM unnest($types) u(t) UNION ALL SELECT t[6], '_' || t[2], -1, 'A', t[1], 0, 2400 FROM unnest($types) u(t);
 
 CREATE VIEW pg_class AS SELECT pg_metric_oid(table_name) AS oid, table_name AS relname, 2200 AS relnamespace,
   'r' AS relkind, 10 AS relowner, 0 AS relam, 0 AS reltype, 0 AS reloftype, 0 AS reltablespace, 0 AS relpages,
@@ -66,18 +67,19 @@ CREATE VIEW pg_type AS SELECT oid, typname, typlen, 11 AS typnamespace, 'b' AS t
   -1 AS typtypmod, false AS typnotnull, 0 AS typcollation, typarray, typelem, 0 AS typrelid, NULL::TEXT AS typdefault,
   if(typelem > 0, 'array_in', typname || 'in') AS typinput, 10 AS typowner, typlen BETWEEN 1 AND 8 AS typbyval,
   typcategory, false AS typispreferred, true AS typisdefined, ',' AS typdelim, NULL::TEXT AS typsubscript,
-  NULL::TEXT AS typoutput, if(typelem > 0, 2400, 0) AS typreceive, NULL::TEXT AS typsend, NULL::TEXT AS typmodin,
+  NULL::TEXT AS typoutput, typreceive, NULL::TEXT AS typsend, NULL::TEXT AS typmodin,
   NULL::TEXT AS typmodout, NULL::TEXT AS typanalyze, NULL::TEXT AS typalign, NULL::TEXT AS typstorage, 0 AS typndims,
   NULL::TEXT AS typdefaultbin, NULL::TEXT[] AS typacl FROM pg_types();
 
--- Npgsql recognizes array types by an outer join with this row. For listings the table counts as empty.
-CREATE VIEW pg_proc AS SELECT 2400 AS oid, 'array_recv' AS proname, 11 AS pronamespace, 10 AS proowner, 0 AS prolang,
+-- Npgsql finds the types by a join with their receive functions. For listings the table counts as empty.
+CREATE VIEW pg_proc AS SELECT DISTINCT typreceive AS oid, if(typelem > 0, 'array_recv', typname || 'recv') AS proname,
+  11 AS pronamespace, 10 AS proowner, 0 AS prolang,
   0 AS procost, 0 AS prorows, 0 AS provariadic, NULL::TEXT AS prosupport, 'f' AS prokind, false AS prosecdef,
   false AS proleakproof, false AS proisstrict, false AS proretset, NULL::TEXT AS provolatile, NULL::TEXT AS proparallel,
   0 AS pronargs, 0 AS pronargdefaults, 0 AS prorettype, NULL::OID[] AS proargtypes, NULL::OID[] AS proallargtypes,
   NULL::TEXT[] AS proargmodes, NULL::TEXT[] AS proargnames, NULL::TEXT AS proargdefaults, NULL::OID[] AS protrftypes,
   NULL::TEXT AS prosrc, NULL::TEXT AS probin, NULL::TEXT AS prosqlbody, NULL::TEXT[] AS proconfig,
-  NULL::TEXT[] AS proacl;
+  NULL::TEXT[] AS proacl FROM pg_types();
 
 CREATE VIEW "pg_get_keywords()" AS SELECT keyword_name AS word FROM duckdb_keywords();
 
