@@ -52,7 +52,10 @@ func parseSQLBody(body []byte, p params.Params) (sqlRequest, error) {
 	decoder.UseNumber()
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&given); err != nil {
-		return sqlRequest{}, fault.Field("body", "is not valid: "+fault.Excerpt([]byte(err.Error())), expected)
+		if wrong, is := errors.AsType[*json.UnmarshalTypeError](err); is {
+			return sqlRequest{}, fault.Field("body", "has a JSON "+wrong.Value+" in "+wrong.Field, expected)
+		}
+		return sqlRequest{}, fault.Field("body", "is not valid: "+fault.Shorten(err.Error()), expected)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return sqlRequest{}, fault.Field("body", "continues after its object", expected)

@@ -129,3 +129,12 @@ func TestPsqlDescribesManyMetrics(t *testing.T) {
 	f(restrictedToken, `\dt`, 1, "public,cpu,")
 	f(restrictedToken, `\d cpu`, 3, common+"host,text,,,")
 }
+
+// TestFullTableNames uses the names that ODBC's driver lists, which begin with the database of the login.
+func TestFullTableNames(t *testing.T) {
+	t.Parallel()
+	f := expecting(t, start(t).connect(t, node.Token))
+	f(`SELECT count("host") FROM "metrics"."public"."cpu"`, "216")
+	f(`SELECT max(metrics.public.cpu.host), count(public.cpu.value) FROM metrics.public.cpu`, "web-2,216")
+	f(`SELECT count(memory.public.cpu.value) FROM memory.public.cpu`, "216")
+}

@@ -21,6 +21,7 @@ import (
 
 type sqlOptions struct {
 	spreadsheet bool
+	parameters  []string
 }
 
 func (c *factory) sql() *cobra.Command {
@@ -35,6 +36,7 @@ func (c *factory) sql() *cobra.Command {
 		formatTable, formatJSON, formatCSV, formatParquet, formatArrow)
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix strings such as =1+1 with ', because spreadsheets run them as formulas")
+	cmd.Flags().StringArrayVar(&o.parameters, "param", nil, "`value` of $1; repeat it for $2 and so on")
 	return c.clientCommand(cmd, o.run)
 }
 
@@ -63,7 +65,7 @@ func (o *sqlOptions) run(ctx context.Context, s *session) error {
 	if o.spreadsheet {
 		use = s.printSheet
 	}
-	query := url.Values{"format": {form}}
+	query := url.Values{"format": {form}, "param": o.parameters}
 	if form == formatTable {
 		query.Set("format", formatCSV)
 		use = s.printCSVAsTable

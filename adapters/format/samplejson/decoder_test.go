@@ -73,6 +73,19 @@ func TestDecodeAccepts(t *testing.T) {
 	f(` [ {"metric_name":"a","value":1} , {"metric_name":"b","value":2,} ] `, true, "a"+at+"1", "b"+at+"2")
 }
 
+func TestWholeNumberIsTheIDOfItsDigits(t *testing.T) {
+	for id, isValid := range map[string]bool{
+		"4711": true, "0": true, "-7": true, "18446744073709551617": true,
+		"7.0": false, "1e3": false, "007": false, "-": false, "true": false,
+	} {
+		d := newDecoder(t)
+		_, _, err := d.Decode([]byte(`{"id": ` + id + ` ,"metric_name":"a","value":1,"timestamp":1722513600}`))
+		if (err == nil) != isValid || (isValid && d.Identities()[0].ID.String() != id) {
+			t.Errorf("the ID %s: %v, %v", id, d.Identities(), err)
+		}
+	}
+}
+
 func TestDecodeRejects(t *testing.T) {
 	d := newDecoder(t)
 	f := func(body, code, message string) {

@@ -87,15 +87,18 @@ func (w *windowZone) shownIn(zone string) origin {
 
 // follow returns whether an expression is such a bound, and in which zone.
 func (w *windowZone) follow(n node) (from origin) {
-	if binding := n.child(keyBinding); binding != nil {
+	switch n.text(keyExpressionClass) {
+	case "BOUND_COLUMN_REF":
+		binding := n.child(keyBinding)
 		from = originAt(w.tables[binding.number(keyTableIndex)], binding.number(keyColumnIndex))
-		return from & (boundInOwnZone | boundInOtherZone)
+	case "BOUND_REF":
+		from = w.parameter
+	case "BOUND_AGGREGATE", "BOUND_WINDOW":
+		from = w.aggregate(n)
+	default:
+		from = w.followOperands(n)
 	}
-	if class := n.text(keyExpressionClass); class == "BOUND_AGGREGATE" || class == "BOUND_WINDOW" {
-		from = w.aggregate(n) & (boundInOwnZone | boundInOtherZone)
-	} else {
-		n.each(func(operand node) { from |= w.follow(operand) })
-	}
+	from &= boundInOwnZone | boundInOtherZone
 	switch kind := typeOf(n); {
 	case from == 0:
 	case isConversion(n) && kind != typeInstant:
@@ -104,14 +107,31 @@ func (w *windowZone) follow(n node) (from origin) {
 		w.isMisread = w.isMisread || from&boundInOtherZone != 0
 	case n[keyLeft] != nil, n[keyLower] != nil: // a comparison, which has no type in a plan
 		n.each(func(operand node) { w.isMisread = w.isMisread || (from&boundInOtherZone != 0 && isDate(operand)) })
-	case kind == "", kind == "VARCHAR", strings.HasPrefix(kind, "TIMESTAMP"):
+	case kind == "", kind == "VARCHAR", kind == "LIST", kind == "STRUCT", strings.HasPrefix(kind, "TIMESTAMP"):
 		return from
 	}
 	return 0
 }
 
+// followOperands returns the origin of the operands of an expression, or of its lambda, as to_char has one.
+func (w *windowZone) followOperands(n node) (from origin) {
+	lambda := n.child(keyFunctionData).child(keyLambdaExpr)
+	n.each(func(operand node) {
+		if operand[keyLambdaExpr] == nil {
+			from |= w.follow(operand)
+		}
+	})
+	if lambda != nil {
+		outer := w.parameter
+		w.parameter = from
+		from = w.follow(lambda)
+		w.parameter = outer
+	}
+	return from
+}
+
 func takesCalendarPart(n node) bool {
-	if target := n.child("target_type").text(keyID); target == "DATE" || target == "TIME" {
+	if kind := typeOf(n); kind == "DATE" || kind == "TIME" {
 		return true
 	}
 	return calendarFunctions[n.text(keyName)] && !zonelessUnit.MatchString(firstString(n))

@@ -2,31 +2,40 @@ package oracle
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// AggregateTable is the Reader of aggregate() in POST /sql.
+// AggregateTable is the Reader of aggregate() in POST /sql, with parameters.
 func AggregateTable(ctx context.Context, c *node.Client, q Query) (Result, error) {
 	from, to := q.bounds(time.Microsecond)
 	columns := "*"
-	arguments := fmt.Sprintf("'%s', agg := '%s', since := '%s', until := '%s'", q.Kind, q.Function, from, to)
+	arguments := fmt.Sprintf("'%s', agg := '%s', since := $1, until := $2", q.Kind, q.Function)
+	parameters := []any{from, to}
 	if q.Window != "" {
-		columns += fmt.Sprintf(", local_time(time, '%s') AS start", q.Zone)
+		columns += ", local_start AS start"
 		arguments += fmt.Sprintf(", every := '%s', timezone := '%s'", q.Window, q.Zone)
 	}
 	if q.Offset != 0 {
 		arguments += fmt.Sprintf(", window_offset := '%v'", q.Offset)
 	}
 	if q.Host != "" {
-		arguments += `, "tag.host" := '` + q.Host + "'"
+		arguments += `, "tag.host" := $3`
+		parameters = append(parameters, []string{q.Host})
 	}
 	if q.ByHost {
 		arguments += ", group_by := 'host'"
 	}
-	text, err := post(ctx, c, "/sql?format=csv", "text/plain", "SELECT "+columns+" FROM aggregate("+arguments+")")
+	body, err := json.Marshal(map[string]any{
+		"statement": "SELECT " + columns + " FROM aggregate(" + arguments + ")", "parameters": parameters,
+	})
+	if err != nil {
+		return nil, err
+	}
+	text, err := post(ctx, c, "/sql?format=csv", "application/json", string(body))
 	if err != nil {
 		return nil, err
 	}

@@ -29,3 +29,4 @@ SET work_mem = '1GB'; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; U
 -- Superset
 SELECT pg_backend_pid() >= 0, count(*) FROM pg_class c JOIN pg_foreign_table f ON f.ftrelid = c.oid;
 SELECT DATE_TRUNC('hour', time) + INTERVAL '30 minutes' * FLOOR(EXTRACT(MINUTE FROM time) / 30) AS time, SUM(value) FROM usage WHERE time >= TO_TIMESTAMP('2025-10-25 03:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US') AND time < TO_DATE('2025-11-02', 'YYYY-MM-DD') GROUP BY DATE_TRUNC('hour', time) + INTERVAL '30 minutes' * FLOOR(EXTRACT(MINUTE FROM time) / 30) ORDER BY 1 LIMIT 10000;
+SELECT nspname, t.typname, pg_proc.proname = 'array_recv' FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace JOIN pg_proc ON pg_proc.oid = t.typreceive WHERE t.typname IN ('text', '_text', 'int4', 'float8', 'timestamptz') ORDER BY t.oid;

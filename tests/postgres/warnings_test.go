@@ -1,0 +1,71 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// TestAggregateWarnsOnlyOfMistakes runs each statement in both dialects.
+func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	port := s.overPort(t, pgx.QueryExecModeCacheStatement)
+	onPort := func(sql, want string) {
+		t.Helper()
+		expectOutcome(t, "on the port: "+sql, port(t, sql), want)
+	}
+	f := func(sql, want string) {
+		t.Helper()
+		expectOutcome(t, sql, s.overHTTP(t, sql), want)
+		onPort(sql, want)
+	}
+	const sum = "SELECT sum FROM aggregate('cents', agg := 'sum', "
+	f(sum+`"not.customer" := ('test', 'o''demo'))`, "100")
+	f(sum+`"tag.port" := (42, 'none'))`, "103")
+	f(sum+`"tag.customer" := ('test', NULL))`, rejected+"has a NULL")
+	f(sum+`"tag.customer" := {'a': 'test'})`, rejected+"is a struct")
+	f(sum+`"not.customer" := '{test,acme}')`, warned)
+	f(sum+`"not.customer" := '["test"]')`, warned)
+	f(sum+`"tag.guid" := '{6f-96}')`, "100")
+	f(sum+`"not.guid" := '{6f-96}', since := '2025-03-03')`, "3")
+	f(sum+`"match.customer" := '(test|acme)', "not.customer" := 'nobody', "not.port" := 1)`, "120")
+
+	const months = " FROM aggregate('cents', agg := 'sum', every := '1mo', timezone := 'Europe/Rome')"
+	for _, wrong := range []string{
+		"strftime(time, '%Y-%m')", "time::date", "extract(month FROM time)", "date_trunc('month', window_end)",
+		"month(min(time))", "left(time::text, 7)", "day(local_time(time, 'America/New_York'))", "time >= '2025-03-01'",
+		"time BETWEEN DATE '2025-02-01' AND now()",
+	} {
+		f("SELECT "+wrong+months, warned)
+	}
+	f("WITH m AS (SELECT time AS began"+months+") SELECT 1 FROM m WHERE month(began) = 2", warned)
+	onPort("SELECT to_char(time, 'YYYY-MM')"+months, warned)
+	onPort("SELECT to_char(time AT TIME ZONE 'Europe/Rome', 'YYYY-MM')"+months, "2025-03")
+	onPort("SELECT date_trunc('month', time, 'Europe/Rome') = time"+months, "true")
+	for right, want := range map[string]string{
+		"local_start": "2025-03-01T00:00:00 local",
+		"strftime(local_start, '%Y-%m') AS local_start": "2025-03",
+		"local_start AT TIME ZONE 'Europe/Rome' = time": "true",
+		"local_start >= '2025-03-01'":                   "true",
+		"month(local_time(time, 'Europe/Rome'))":        "3",
+		"month(window_end AT TIME ZONE 'Europe/Rome')":  "4",
+		"month(first(local_start ORDER BY time))":       "3",
+		"extract(epoch FROM time) - epoch(time)":        "0",
+		"epoch(window_end - time) / 3600":               "743",
+		"time >= '2025-03-01T00:00:00+01:00'":           "true",
+		"(SELECT max(day(time)) FROM cents)":            "3",
+		"*":                                             "2025-02-28T23:00:00 UTC,2025-03-31T22:00:00 UTC,123,false",
+	} {
+		f("SELECT "+right+months, want)
+	}
+	f("SELECT local_start FROM (SELECT *, 7 AS local_start"+months+") own", "7")
+	f("SELECT month(time), month(local_start) FROM aggregate('cents', every := '1mo', timezone := 'Etc/UTC')", "3,3")
+
+	onPort("SET TIME ZONE 'Europe/Rome'", "")
+	onPort("SELECT to_char(time, 'YYYY-MM')"+months, "2025-03")
+	onPort("SELECT local_start FROM aggregate('cents', every := '1mo')", "2025-03-01T00:00:00 local")
+	onPort("SET TIME ZONE 'America/New_York'", "")
+	onPort("SELECT time::date"+months, warned)
+	onPort("SELECT to_char(local_start, 'MM-DD'), day(local_time(time, 'Europe/Rome'))"+months, "03-01,1")
+}
