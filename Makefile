@@ -347,18 +347,27 @@ bench-shapes: build $(PEER) # the same with realistic data shapes; BENCH='-shape
 	$(GO) run ./tests/bench -shapes all -peer $(PEER) $(BENCH)
 
 .PHONY: lint
-lint: lint-js ## run golangci-lint over everything, and lint-js
+lint: lint-js lint-python ## run golangci-lint over everything, lint-js and lint-python
 	$(GOLANGCI) run ./...
 
 # "// @ts-check" is tsc's --checkJs for one file; the flag would also check the untyped modules that it imports.
 # NODE_PATH lets a Node.js from another source find Debian's modules.
 CONSOLE = adapters/httpapi/console
+SENDERS = docs/tutorials/senders
 .PHONY: lint-js
-lint-js: # lint and type-check the console's typed modules (needs Debian's eslint and node-typescript)
+lint-js: # lint and type-check the console's typed modules and the tutorial's sender (needs Debian's eslint and node-typescript)
 	@cd $(CONSOLE) && if grep -rLx --include='*.js' '// @ts-check' static | grep -vxFf .eslintignore; then \
 	echo 'these files must begin with "// @ts-check"'; exit 1; fi
 	cd $(CONSOLE) && NODE_PATH=/usr/share/nodejs eslint --format unix static
 	tsc --project $(CONSOLE)
+	NODE_PATH=/usr/share/nodejs eslint --format unix --config $(CONSOLE)/.eslintrc.json $(SENDERS)/send.mjs
+	tsc --allowJs --noEmit --strict --target es2022 --moduleResolution node $(SENDERS)/send.mjs $(SENDERS)/node.d.ts
+
+TYPED_PYTHON = $(SENDERS)/send.py tests/postgres/testdata/parameters.py
+.PHONY: lint-python
+lint-python: # lint and type-check the typed Python programs (needs Debian's pyflakes3 and mypy)
+	pyflakes3 $(TYPED_PYTHON)
+	mypy --strict --cache-dir /dev/null $(TYPED_PYTHON)
 
 .PHONY: lint-workflows
 lint-workflows: # check the GitHub workflows

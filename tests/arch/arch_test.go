@@ -188,6 +188,10 @@ func forbidden(from, to string) (reason string, ok bool) {
 		if inside && rel != "bootstrap" {
 			return "main only calls bootstrap", true
 		}
+	case under(from, "docs"):
+		if inside || external {
+			return "the manual's programs import only the standard library", true
+		}
 	case under(from, "bootstrap", "tests"):
 	default:
 		return "", false

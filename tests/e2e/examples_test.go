@@ -28,6 +28,7 @@ func TestExamples(t *testing.T) {
 	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
 	t.Run("CSV", func(t *testing.T) { typeExamples(t, "docs/tutorials/csv-to-dashboard.md", 5) })
 	t.Run("MonitorHost", typeMonitorHost)
+	t.Run("Senders", typeSenders)
 	t.Run("ThreeNodes", typeThreeNodes)
 	t.Run("Operation", typeOperation)
 	t.Run("SingleNode", typeSingleNode)
@@ -49,6 +50,7 @@ var typedDocuments = []string{
 	"docs/operations/membership.md", "docs/operations/monitoring.md", "docs/operations/node.md",
 	"docs/operations/replication.md", "docs/operations/retention.md", "docs/operations/sizing.md",
 	"docs/operations/status.md", "docs/operations/upgrade.md", "docs/recipes.md", "docs/migration-other.md",
+	"docs/tutorials/send-from-your-program.md",
 }
 
 // TestAllExamplesAreRun finds documents with examples that no test runs.

@@ -40,3 +40,16 @@ func typeThreeNodes(t *testing.T) {
 	nodetest.Long(t)
 	newReader(t).follow(readPage(t, "docs/tutorials/three-nodes.md"))
 }
+
+// typeSenders follows the tutorial in each of its languages.
+func typeSenders(t *testing.T) {
+	for language, command := range tool.Senders(t) {
+		t.Run(language, func(t *testing.T) {
+			page := readPage(t, "docs/tutorials/send-from-your-program.md")
+			page = substitute(t, page, "python3 send.py", "'"+strings.Join(command, "' '")+"'")
+			m := newMachine(t)
+			start(t, t.TempDir(), "PORT="+m.port)
+			m.typeAll(t, examples(page), shows)
+		})
+	}
+}

@@ -1,0 +1,94 @@
+// @ts-check
+// Sends the orders on standard input to RaftMetrics, and prints the total. Needs Node.js 18.
+import process from "node:process";
+import { createInterface } from "node:readline";
+
+const { RAFTMETRICS_NODES, AUTH_TOKEN } = process.env;
+if (!RAFTMETRICS_NODES || !AUTH_TOKEN) throw new Error("set RAFTMETRICS_NODES and AUTH_TOKEN");
+const NODES = RAFTMETRICS_NODES.split(",");
+const HEADERS = { Authorization: `Bearer ${AUTH_TOKEN}`, "Content-Type": "application/json" };
+const BATCH_SIZE = 1000;
+const ATTEMPT_MS = 30 * 1000;
+const RETRY_MS = 300 * 1000;
+
+/**
+ * Makes a request once. Without a response, the status is 0.
+ * @param {URL} url
+ * @param {string | undefined} body
+ */
+async function attempt(url, body) {
+  try {
+    const signal = AbortSignal.timeout(ATTEMPT_MS);
+    const response = await fetch(url, { method: body ? "POST" : "GET", headers: HEADERS, body, signal });
+    const pause = Number(response.headers.get("Retry-After")) || 1;
+    return { status: response.status, text: await response.text(), pause };
+  } catch (error) {
+    return { status: 0, text: String((error instanceof Error && error.cause) || error), pause: 1 };
+  }
+}
+
+/**
+ * Returns the response to a request. After a transient failure, it tries the next node.
+ * @param {string} path
+ * @param {unknown} [body]
+ */
+async function call(path, body) {
+  const deadline = performance.now() + RETRY_MS;
+  for (;;) {
+    const [node] = NODES;
+    const { status, text, pause } = await attempt(new URL(node + path), JSON.stringify(body));
+    if (status >= 200 && status < 300) return JSON.parse(text);
+    if (status === 422 && JSON.parse(text).error.errors) return JSON.parse(text).error; // The other events are stored.
+    const failure = `${status || ""} ${text}`.trim();
+    if (status < 500 && ![0, 408, 429].includes(status)) throw new Error(failure);
+    if (performance.now() + 1000 * pause > deadline) throw new Error(`giving up: ${failure}`);
+    console.error(`retrying after ${node}: ${failure}`);
+    if (NODES[0] === node) NODES.push(...NODES.splice(0, 1)); // Another call may have moved on already.
+    await new Promise((resolve) => setTimeout(resolve, 1000 * (pause + Math.random())));
+  }
+}
+
+/**
+ * Stores a batch, and returns how many of its events were rejected.
+ * @param {object[]} events
+ * @returns {Promise<number>}
+ */
+async function send(events) {
+  const { errors = [] } = await call("/metrics", events);
+  for (const error of errors) console.error(`rejected ${error.id}: ${error.reason}`);
+  return errors.length;
+}
+
+/**
+ * With its own ID and time, an event counts once, however often it is sent.
+ * @param {string} line
+ */
+function eventOf(line) {
+  const order = JSON.parse(line);
+  if (!Number.isSafeInteger(order.number)) throw new Error(`the order's number is missing or too large: ${line}`);
+  return {
+    metric_name: "order_cents",
+    id: order.number,
+    timestamp: order.time,
+    value: order.cents,
+    tags: { customer: order.customer },
+  };
+}
+
+async function main() {
+  const batch = [];
+  let rejected = 0;
+  for await (const line of createInterface({ input: process.stdin })) {
+    if (line.trim()) batch.push(eventOf(line));
+    if (batch.length === BATCH_SIZE) rejected += await send(batch.splice(0));
+  }
+  if (batch.length > 0) rejected += await send(batch);
+  const total = (await call("/aggregate?metric=order_cents&agg=count,sum")).aggregations;
+  console.log(`${total.count} orders, ${total.sum} cents`);
+  return rejected > 0 ? 1 : 0;
+}
+
+main().then(process.exit, (error) => {
+  console.error(error.message);
+  process.exit(1);
+});
