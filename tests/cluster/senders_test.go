@@ -86,9 +86,17 @@ func TestTutorialSendersCountExactly(t *testing.T) {
 	}
 	feed(3 * batch)
 	f.Nodes[0].Kill()
-	feed(3*batch - 1)
+	feed(2 * batch)
+	must(t, fleet.Await(ctx, healMax, func(ctx context.Context) error {
+		var stored struct{ Aggregations struct{ Count int } }
+		err := f.Nodes[2].Client.Get(ctx, "/aggregate", &stored, "metric", "order_cents")
+		if err == nil && stored.Aggregations.Count != orders {
+			return fmt.Errorf("%d orders are stored, want %d", stored.Aggregations.Count, orders)
+		}
+		return err
+	}))
 	f.Nodes[1].Kill()
-	feed(1)
+	feed(batch)
 	for _, s := range senders {
 		s.awaitOutput(t, "retrying after "+f.Nodes[2].Client.URL()+": 503")
 	}

@@ -17,13 +17,17 @@ const RETRY_MS = 300 * 1000;
  * @param {string | undefined} body
  */
 async function attempt(url, body) {
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), ATTEMPT_MS);
   try {
-    const signal = AbortSignal.timeout(ATTEMPT_MS);
-    const response = await fetch(url, { method: body ? "POST" : "GET", headers: HEADERS, body, signal });
+    const method = body ? "POST" : "GET";
+    const response = await fetch(url, { method, headers: HEADERS, body, signal: timeout.signal });
     const pause = Number(response.headers.get("Retry-After")) || 1;
     return { status: response.status, text: await response.text(), pause };
   } catch (error) {
     return { status: 0, text: String((error instanceof Error && error.cause) || error), pause: 1 };
+  } finally {
+    clearTimeout(timer);
   }
 }
 
