@@ -353,7 +353,7 @@ lint: lint-js lint-python ## run golangci-lint over everything, lint-js and lint
 # "// @ts-check" is tsc's --checkJs for one file; the flag would also check the untyped modules that it imports.
 # NODE_PATH lets a Node.js from another source find Debian's modules.
 CONSOLE = adapters/httpapi/console
-SENDERS = docs/tutorials/senders
+SENDERS = docs/tutorials/send
 .PHONY: lint-js
 lint-js: # lint and type-check the console's typed modules and the tutorial's sender (needs Debian's eslint and node-typescript)
 	@cd $(CONSOLE) && if grep -rLx --include='*.js' '// @ts-check' static | grep -vxFf .eslintignore; then \

@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// Senders returns the commands that run the programs of docs/tutorials/senders, by language, for a package in tests.
+// Senders returns the commands that run the programs of docs/tutorials/send, by language, for a package in tests.
 func Senders(t *testing.T) map[string][]string {
 	t.Helper()
-	folder, err := filepath.Abs("../../docs/tutorials/senders")
+	folder, err := filepath.Abs("../../docs/tutorials/send")
 	if err != nil {
 		t.Fatal(err)
 	}
