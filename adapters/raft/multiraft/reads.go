@@ -1,6 +1,7 @@
 package multiraft
 
 import (
+	"slices"
 	"encoding/binary"
 	"time"
 
@@ -12,8 +13,10 @@ import (
 const (
 	// readAttemptsMax bounds the confirmations in flight; reads that arrive meanwhile share the next one.
 	readAttemptsMax = 4
-	// readRetryTicks is how long a confirmation may take before it is requested again.
+	// readRetryTicks is the time after which a request is repeated, in case it was lost. Its response still counts.
 	readRetryTicks = 5
+	// readRequestsMax bounds the requests that await a response, with their repetitions.
+	readRequestsMax = 64
 	// caughtUpWithin is how soon after its request a replica must have applied a confirmed index to be caught up.
 	caughtUpWithin = 2 * time.Second
 )
@@ -30,6 +33,7 @@ var (
 type reads struct {
 	nonce    uint64
 	attempts uint64 // number of requests so far; makes each context unique
+	age      int    // ticks since the last request
 	count    int    // reads in all three stages
 	// check is set when the leader changes. The replica then requests a confirmation without a read, to verify that the
 	// new leader has everything that was committed here.
@@ -53,11 +57,12 @@ type waitingRead struct {
 
 type readAttempt struct {
 	id    uint64
-	age   int           // ticks since the request
 	at    time.Duration // of the request
 	index uint64        // from the confirmation
 	known uint64        // the commit index at the request
 	reads []waitingRead
+	// isRepetition is set if it was sent only for the sake of earlier attempts.
+	isRepetition bool
 }
 
 func (r *Replica) read(e Read, out *Effects) {
@@ -82,20 +87,30 @@ func (r *Replica) read(e Read, out *Effects) {
 // older request must not confirm a newer read.
 func (r *Replica) requestReads() {
 	q := &r.reads
-	if len(q.waiting) == 0 && !q.check || len(q.requested) >= readAttemptsMax || r.leader == raft.None {
+	isNew := len(q.waiting) > 0 || q.check
+	isOverdue := len(q.requested) > 0 && q.age >= readRetryTicks
+	isDue := isOverdue || (isNew && len(q.requested) < readAttemptsMax)
+	if !isDue || r.leader == raft.None {
 		return
 	}
 	if r.role == raft.StateLeader && !r.settled {
 		return // it may not know yet everything that was committed before its term
 	}
+	if len(q.requested) == readRequestsMax { // The second request takes over the reads of the first.
+		q.requested[1].reads = append(q.requested[1].reads, q.requested[0].reads...)
+		q.requested = slices.Delete(q.requested, 0, 1)
+	}
 	q.attempts++
-	q.requested = append(q.requested, readAttempt{id: q.attempts, at: r.now, known: r.commit, reads: q.waiting})
+	q.age = 0
+	q.requested = append(q.requested,
+		readAttempt{id: q.attempts, at: r.now, known: r.commit, reads: q.waiting, isRepetition: !isNew})
 	q.waiting, q.check = nil, false
 	context := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), q.nonce)
 	r.node.ReadIndex(binary.LittleEndian.AppendUint64(context, q.attempts))
 }
 
-// readConfirmed processes a confirmation: the reads wait until its index is applied.
+// readConfirmed processes a confirmation. It counts for all reads that arrived before its request was sent, which then
+// wait until its index is applied.
 func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 	q := &r.reads
 	if len(s.RequestCtx) != 16 || binary.LittleEndian.Uint64(s.RequestCtx) != q.nonce {
@@ -103,24 +118,25 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 	}
 	q.unanswered = 0
 	id := binary.LittleEndian.Uint64(s.RequestCtx[8:])
-	for i, a := range q.requested {
-		if a.id != id {
-			continue
-		}
-		q.requested = append(q.requested[:i], q.requested[i+1:]...)
-		a.index = s.Index
-		if a.index < a.known {
-			r.markDiverged() // the leader does not know what was committed before the request
-			return
-		}
-		q.confirmed = true
-		if a.index <= r.applied {
-			r.completeRead(a, out)
-		} else {
-			q.indexed = append(q.indexed, a)
-		}
+	answered := slices.IndexFunc(q.requested, func(a readAttempt) bool { return a.id == id })
+	if answered < 0 {
 		return
 	}
+	if s.Index < q.requested[answered].known {
+		r.markDiverged() // the leader does not know what was committed before the request
+		return
+	}
+	q.confirmed = true
+	end := answered + 1
+	for _, a := range q.requested[:end] {
+		a.index = s.Index
+		q.indexed = append(q.indexed, a)
+	}
+	for end < len(q.requested) && q.requested[end].isRepetition {
+		end++
+	}
+	q.requested = slices.Delete(q.requested, 0, end)
+	r.completeReads(out)
 }
 
 // completeReads completes the reads whose index is applied.
@@ -165,8 +181,7 @@ func (r *Replica) requeueReads() {
 	q.requested = q.requested[:0]
 }
 
-// tickReads rejects reads that are past their deadline or have waited too long for a leader, and retries requests whose
-// response seems lost.
+// tickReads rejects reads that are past their deadline or have waited too long for a leader.
 func (r *Replica) tickReads(ticks int, out *Effects) {
 	q := &r.reads
 	if q.count == 0 && len(q.requested) == 0 {
@@ -175,18 +190,7 @@ func (r *Replica) tickReads(ticks int, out *Effects) {
 	if len(q.requested) > 0 && r.role == raft.StateFollower {
 		q.unanswered += min(ticks, readRetryTicks) // More at once mean that this process was paused.
 	}
-	pending := q.requested[:0]
-	for _, a := range q.requested {
-		a.age += ticks
-		if a.age >= readRetryTicks {
-			q.waiting = append(q.waiting, a.reads...)
-			q.check = true // also if its reads end meanwhile
-			continue
-		}
-		pending = append(pending, a)
-	}
-	clear(q.requested[len(pending):])
-	q.requested = pending
+	q.age += ticks
 	resigning := r.isResigning() || r.isSuspended() // its reads fail over to other replicas
 	// So do those of a follower that hears a leader which does not hear it.
 	unheard := time.Duration(q.unanswered)*TickInterval >= r.limits.LeaderWaitMax
