@@ -49,6 +49,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{},
 			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
+			Limits:           multiraft.LimitsFor(m.view.State().Blueprint().Shards.Count()),
 			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
 			DiskShort:        n.disk.IsShort,
 			OutOfMemory:      m.flushes.IsOutOfMemory,

@@ -26,6 +26,7 @@ func (w *world) breakSomething() {
 	add(w.swarm.transfers && len(w.nodes) > 1, w.transfer)
 	add(w.swarm.wipes && len(w.nodes) > 1, w.wipe)
 	add(w.swarm.tails, w.loseTails)
+	add(w.swarm.slowLinks, w.slowDown)
 	add(w.swarm.freezes, w.freeze)
 	add(w.swarm.spares > 0, w.drain)
 	add(w.swarm.spares > 0, w.killWhileFilled)
@@ -89,6 +90,21 @@ func (w *world) cutLinks() {
 			l.cut = false
 		}
 	})
+}
+
+// slowDown delays a node's messages for a while, often beyond the timers of retries and elections.
+func (w *world) slowDown() {
+	n := w.anyNode()
+	w.setRoundTrip(n, w.about(time.Second))
+	w.after(w.about(2*time.Second), func() { w.setRoundTrip(n, 0) })
+}
+
+// setRoundTrip sets the round trip between a node and all others.
+func (w *world) setRoundTrip(n *node, d time.Duration) {
+	for _, other := range w.nodes {
+		w.links[link{n.id, other.id}].delay = d / 2
+		w.links[link{other.id, n.id}].delay = d / 2
+	}
 }
 
 func (w *world) transfer() {

@@ -8,13 +8,16 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/application/command"
+	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
-	// proposalTimeout is how long a gateway waits for the shard's leader.
-	proposalTimeout = 1200 * time.Millisecond
+	// linkTimeout is how long a gateway takes to notice that its request or the response was lost.
+	linkTimeout = 1200 * time.Millisecond
+	// requestTimeout is the deadline of proposals and reads.
+	requestTimeout = ingest.TimeoutDefault
 	// snapshotTimeout is the delay until a sender learns the outcome of a snapshot.
 	snapshotTimeout = time.Second
 )
@@ -22,7 +25,10 @@ const (
 // link is one direction between two nodes.
 type link struct{ from, to uint64 }
 
-type linkState struct{ cut bool }
+type linkState struct {
+	cut   bool
+	delay time.Duration // of every message, besides the random one
+}
 
 // passes decides whether something sent now arrives.
 func (w *world) passes(from, to uint64) bool {
@@ -58,7 +64,7 @@ func (w *world) send(from *replica, m *raftpb.Message) {
 		if !w.passes(from.node.id, to.id) {
 			continue
 		}
-		w.after(w.about(w.swarm.delay), func() {
+		w.after(from.hop(to), func() {
 			if !to.up || w.links[link{from.node.id, to.id}].cut || to.shards[from.shard].id != m.GetTo() {
 				return
 			}
@@ -91,11 +97,6 @@ func (n *node) forward(
 			done(outcome, err)
 		}
 	}
-	n.after(proposalTimeout, func() {
-		if !responded {
-			respond(nil, outbound.ErrAmbiguous)
-		}
-	})
 	leader := n.leader(id)
 	if leader == 0 {
 		n.after(n.about(time.Millisecond), func() { respond(nil, outbound.ErrNotProposed) })
@@ -107,16 +108,27 @@ func (n *node) forward(
 		}
 	}
 	to := n.homes[home{id, leader}]
-	if !n.passes(n.id, to.id) {
+	// The gateway does not give up on a request that is merely slow.
+	lost, leaderLife := !n.passes(n.id, to.id), to.life
+	for wait := linkTimeout; wait < requestTimeout+linkTimeout; wait += linkTimeout {
+		n.after(min(wait, requestTimeout), func() {
+			if lost || !to.up || to.life != leaderLife || n.leader(id) != leader || wait >= requestTimeout {
+				respond(nil, outbound.ErrAmbiguous)
+			}
+		})
+	}
+	if lost {
 		return
 	}
 	life := n.life
 	n.world.after(n.hop(to), func() {
 		if !to.up || to.shards[id].id == 0 {
+			lost = true
 			return
 		}
 		by(to.shards[id], data, func(outcome []byte, err error) {
 			if !to.passes(to.id, n.id) {
+				lost = true
 				return
 			}
 			n.world.after(n.hop(to), func() {
@@ -146,5 +158,5 @@ func (n *node) hop(to *node) time.Duration {
 	if to == n {
 		return 0
 	}
-	return n.about(n.swarm.delay)
+	return n.links[link{n.id, to.id}].delay + n.about(n.swarm.delay)
 }

@@ -196,6 +196,9 @@ func (r *replica) step() {
 			done(ready.Err)
 		}
 	}
+	if load := out.Load; load != nil {
+		r.after(r.about(r.swarm.sync), func() { r.post(load.Read(r.log)) })
+	}
 	if out.Fetch != nil {
 		r.fetch(out.Fetch.Message)
 	}
@@ -404,7 +407,7 @@ func (r *replica) propose(c []byte, done func(outcome []byte, err error)) {
 	}
 	ticket := r.nextTicket()
 	r.proposals[ticket] = done
-	r.post(multiraft.Propose{Ticket: ticket, Command: c, Deadline: r.clock() + proposalTimeout})
+	r.post(multiraft.Propose{Ticket: ticket, Command: c, Deadline: r.clock() + requestTimeout})
 }
 
 // claim passes a claim to the node's registrar once the replica leads and has caught up.
@@ -430,5 +433,5 @@ func (r *replica) read(done func(err error)) {
 	}
 	ticket := r.nextTicket()
 	r.reads[ticket] = done
-	r.post(multiraft.Read{Ticket: ticket, Deadline: r.clock() + proposalTimeout})
+	r.post(multiraft.Read{Ticket: ticket, Deadline: r.clock() + requestTimeout})
 }

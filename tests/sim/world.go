@@ -247,6 +247,7 @@ func runOn(seed uint64, mutant Mutant, newDisk func(n *node) disk) (result Resul
 		w.swarm.spares = 2
 	}
 	w.swarm.tails = w.swarm.nodes > 1 && rand.New(rand.NewPCG(seed, 0x7a115)).IntN(3) == 0
+	w.swarm.slowLinks = w.swarm.nodes > 1 && rand.New(rand.NewPCG(seed, 0x510)).IntN(3) == 0
 	if retention := rand.New(rand.NewPCG(seed, 0x2e7a1)); retention.IntN(2) == 0 {
 		w.swarm.retainedBytes = retention.Uint64N(16 << 10)
 	}
@@ -271,6 +272,7 @@ type swarm struct {
 	partitions, transfers  bool
 	freezes, absences      bool
 	wipes                  bool
+	slowLinks              bool
 	tails                  bool    // disks lose synced entries of a minority
 	impatient, repeats     float64 // clients that cancel early; finished writes sent again
 	loss, repeat           float64

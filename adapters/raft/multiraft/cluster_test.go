@@ -34,6 +34,8 @@ type member struct {
 	outOfMemory  bool
 	heldApplies  []*Apply
 	holdApplies  bool
+	heldLoad     *LoadEntries
+	holdLoads    bool
 	done         map[Ticket]ProposalDone
 	reads        map[Ticket]ReadReady
 	readAt       map[Ticket]int // commands applied when the read completed
@@ -160,6 +162,13 @@ func (c *testCluster) do(m *member, out *Effects) (events []Event) {
 			continue
 		}
 		events = append(events, Applied{Apply: a, Outcomes: m.apply(c.t, a.Entries)})
+	}
+	switch {
+	case out.Load == nil:
+	case m.holdLoads:
+		m.heldLoad = out.Load
+	default:
+		events = append(events, out.Load.Read(m.log))
 	}
 	for _, s := range out.Send {
 		c.send(m, s)

@@ -20,6 +20,8 @@ type Effects struct {
 	Done []ProposalDone
 	// Reads holds the results of Read events.
 	Reads []ReadReady
+	// Load, when not nil, requests old entries for a follower. There is at most one without a result.
+	Load *LoadEntries
 	// Fetch, when not nil, requests a snapshot's data from another replica.
 	Fetch *FetchSnapshot
 	// Install, when not nil, replaces the state with a fetched snapshot, after all previously emitted Applies. The log
@@ -61,8 +63,23 @@ func (e *Effects) Reset() {
 // Append is a write to the log. An empty Write (IsEmpty) needs no I/O, but must still be acknowledged in order.
 type Append struct {
 	Write     LogWrite
+	isBacklog bool              // Write has entries that the replica missed while it was away
 	install   *InstallSnapshot  // when Write resets the log to a snapshot
 	responses []*raftpb.Message // to deliver once the write is durable
+}
+
+// LoadEntries is a read of the log that a Step must not wait for.
+type LoadEntries struct {
+	group       GroupID
+	follower    uint64
+	from, until uint64 // until is excluded
+	bytesMax    uint64
+}
+
+// Read reads the entries, and returns the event that acknowledges the effect. It may run concurrently with Step.
+func (l *LoadEntries) Read(log Log) EntriesLoaded {
+	entries, err := log.Entries(l.group, l.from, l.until, l.bytesMax)
+	return EntriesLoaded{load: l, entries: entries, err: err}
 }
 
 // Apply has committed entries for the state machine.

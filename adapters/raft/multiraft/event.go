@@ -46,6 +46,13 @@ type Applied struct {
 	Outcomes [][]byte
 }
 
+// EntriesLoaded is the result of a LoadEntries effect.
+type EntriesLoaded struct {
+	load    *LoadEntries
+	entries []*raftpb.Entry
+	err     error
+}
+
 // Durable reports that the storage of the state machine has everything up to Index on disk.
 type Durable struct{ Index uint64 }
 
@@ -94,6 +101,7 @@ func (Propose) event()           {}
 func (Read) event()              {}
 func (Appended) event()          {}
 func (Applied) event()           {}
+func (EntriesLoaded) event()     {}
 func (Durable) event()           {}
 func (TransferLeader) event()    {}
 func (ChangeMembership) event()  {}

@@ -80,11 +80,11 @@ func (n *Node) removeLocked(g *group) {
 		return have == g
 	})))
 	g.close()
-	// Wait for the step, the log write and the apply that started before close.
+	// Wait for the step, the log's write and read, and the apply that started before close.
 	for _, busy := range []interface {
 		Lock()
 		Unlock()
-	}{&g.stepping, &n.log.writing, &g.applying} {
+	}{&g.stepping, &n.log.writing, &g.loading, &g.applying} {
 		busy.Lock()
 		busy.Unlock() //nolint:staticcheck // locking it is the wait
 	}

@@ -40,7 +40,7 @@ type Limits struct {
 	LeaderWaitMax time.Duration
 }
 
-// DefaultLimits returns the limits used in production.
+// DefaultLimits returns the values of the fields that are left zero.
 func DefaultLimits() Limits {
 	return Limits{
 		EntryBytesMax:            1 << 20,
@@ -51,13 +51,24 @@ func DefaultLimits() Limits {
 		ProposalsWaitingMax:      4096,
 		ProposalsWaitingBytesMax: 64 << 20,
 		ReadsWaitingMax:          16384,
-		MessageBytesMax:          1 << 20,
+		MessageBytesMax:          256 << 10,
 		InflightBytesMax:         16 << 20,
 		ApplyBytesMax:            8 << 20,
 		CacheBytesMax:            512 << 10,
 		TrailingEntriesMax:       4096,
 		LeaderWaitMax:            2500 * time.Millisecond,
 	}
+}
+
+// nodeInflightBytesMax bounds the unacknowledged entries of all shards for one node. It is half of the transport's
+// queue, since after an overflow raft would send again what is still queued.
+const nodeInflightBytesMax = 32 << 20
+
+// LimitsFor returns the limits of a cluster with so many shards.
+func LimitsFor(shards int) Limits {
+	l := DefaultLimits()
+	l.InflightBytesMax = min(l.InflightBytesMax, max(nodeInflightBytesMax/shards, l.MessageBytesMax))
+	return l
 }
 
 func (l *Limits) validate() error {

@@ -8,7 +8,8 @@ import (
 
 // Log stores the logs of all Raft groups of one node. Its reading methods may be called concurrently with each other
 // and with Write; Write is called by one goroutine at a time. The core never reads an entry before the Write that adds
-// it has returned, nor after the start of a Write that truncates or replaces it.
+// it has returned, nor after the start of a Write that replaces it. Entries may meet a Write that truncates them, and
+// may then return any error.
 type Log interface {
 	// Load returns the stored state of a Raft group; the zero LogState when it was never created here. The error is
 	// Corrupt when a record before the tail fails its check.

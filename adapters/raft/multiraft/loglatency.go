@@ -5,9 +5,13 @@ import (
 	"time"
 )
 
-// transferTimePerMiB is the time that a log write may take for its size without that counting as latency. A node that
-// catches up writes much larger batches than its peers.
-const transferTimePerMiB = 50 * time.Millisecond
+const (
+	// transferTimePerMiB is the time that a log write may take for its size without that counting as latency.
+	transferTimePerMiB = 50 * time.Millisecond
+	// backlogTimePerMiB replaces it for the entries that a node has missed. They arrive as fast as its disk takes them,
+	// so even a sound disk is much slower then than those of its idle peers.
+	backlogTimePerMiB = time.Second
+)
 
 // latencyMeter times the log's writes, which are serial. All times are monotonic.
 type latencyMeter struct {
@@ -20,11 +24,11 @@ type latencyMeter struct {
 	}
 }
 
-func (m *latencyMeter) begin(now time.Duration, bytes int) {
+func (m *latencyMeter) begin(now time.Duration, bytes, backlogBytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.writing = true
-	m.mu.due = now + time.Duration(bytes>>20)*transferTimePerMiB
+	m.mu.due = now + max(time.Duration(bytes>>20)*transferTimePerMiB, time.Duration(backlogBytes)*backlogTimePerMiB>>20)
 }
 
 func (m *latencyMeter) end(now time.Duration) {

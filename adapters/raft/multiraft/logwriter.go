@@ -102,7 +102,13 @@ func (l *logWriter) writeBatch(items []logItem, writes []LogWrite) (int, []LogWr
 	if len(writes) == 0 {
 		return n, writes, nil
 	}
-	return n, writes, l.write(writes)
+	backlogBytes := 0
+	for _, item := range items[:n] {
+		if item.append.isBacklog {
+			backlogBytes += dataBytes(item.append.Write.Entries)
+		}
+	}
+	return n, writes, l.write(writes, backlogBytes)
 }
 
 // writeNow makes a durable write that does not come from a core.
@@ -112,7 +118,7 @@ func (l *logWriter) writeNow(writes []LogWrite, what string) error {
 	if len(writes) == 0 {
 		return nil
 	}
-	if err := l.write(writes); err != nil {
+	if err := l.write(writes, 0); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
@@ -124,9 +130,7 @@ func (l *logWriter) merge(items []logItem, writes []LogWrite) (n int, _ []LogWri
 	bytes := 0
 	for ; n < len(items); n++ {
 		w := &items[n].append.Write
-		for _, e := range w.Entries {
-			bytes += len(e.GetData())
-		}
+		bytes += dataBytes(w.Entries)
 		if n > 0 && bytes > l.node.cfg.LogBatchBytesMax {
 			break
 		}
@@ -138,17 +142,15 @@ func (l *logWriter) merge(items []logItem, writes []LogWrite) (n int, _ []LogWri
 }
 
 // write makes one timed log write; without writes that is a probe. The caller holds l.writing.
-func (l *logWriter) write(writes []LogWrite) error {
+func (l *logWriter) write(writes []LogWrite, backlogBytes int) error {
 	entries, bytes := 0, 0
 	for i := range writes {
 		entries += len(writes[i].Entries)
-		for _, e := range writes[i].Entries {
-			bytes += len(e.GetData())
-		}
+		bytes += dataBytes(writes[i].Entries)
 	}
 	clock := l.node.cfg.Clock
 	start := clock.Monotonic()
-	l.meter.begin(start, bytes)
+	l.meter.begin(start, bytes, backlogBytes)
 	err := l.node.cfg.Log.Write(writes)
 	end := clock.Monotonic()
 	l.meter.end(end)
@@ -164,5 +166,5 @@ func (l *logWriter) write(writes []LogWrite) error {
 func (l *logWriter) probe() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	return l.write(nil)
+	return l.write(nil, 0)
 }

@@ -108,7 +108,7 @@ func (r *Replica) appendConflicts(m *raftpb.Message, committed uint64) bool {
 		return false
 	}
 	// A reverted quorum has also forgotten its terms, and may use one again. Log times make the data differ.
-	own, err := r.view.Entries(shared.GetIndex(), shared.GetIndex()+1, 0)
+	own, err := r.view.read(shared.GetIndex(), shared.GetIndex()+1, 0)
 	return err == nil && !bytes.Equal(own[0].GetData(), shared.GetData())
 }
 

@@ -22,9 +22,10 @@ type Node struct {
 	out      outgoing
 	toApply  chan *group // Raft groups with entries to apply, each at most once
 	log      logWriter
-	makes    chan *group // Raft groups that need a new snapshot, each at most once
-	renewals chan *group // Raft groups that offered a snapshot, each at most once
-	fetches  chan *group // Raft groups that were offered a snapshot, each at most once
+	loads    chan pendingLoad // at most one of each Raft group
+	makes    chan *group      // Raft groups that need a new snapshot, each at most once
+	renewals chan *group      // Raft groups that offered a snapshot, each at most once
+	fetches  chan *group      // Raft groups that were offered a snapshot, each at most once
 
 	leaderChanges chan struct{}
 
@@ -61,8 +62,8 @@ func New(cfg Config) (*Node, error) {
 		cfg:   cfg,
 		ready: make(chan *group, groupsMax), toApply: make(chan *group, groupsMax),
 		makes: make(chan *group, groupsMax), renewals: make(chan *group, groupsMax),
-		fetches: make(chan *group, groupsMax),
-		idle:    make(chan struct{}, 1), leaderChanges: make(chan struct{}, 1),
+		fetches: make(chan *group, groupsMax), loads: make(chan pendingLoad, groupsMax),
+		idle: make(chan struct{}, 1), leaderChanges: make(chan struct{}, 1),
 	}
 	n.log.init(n)
 	n.groups.Store(newGroupSet(nil))
@@ -91,6 +92,7 @@ func (n *Node) Run(ctx context.Context) error {
 		workers.Go(func() { n.applyGroups(running, &workers) })
 	}
 	workers.Go(func() { n.log.run(running) })
+	workers.Go(func() { n.loadEntries(running) })
 	workers.Go(func() { n.tickGroups(running) })
 	if n.cfg.Snapshots != nil {
 		workers.Go(func() { n.makeSnapshots(running) })

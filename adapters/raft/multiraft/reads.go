@@ -1,8 +1,8 @@
 package multiraft
 
 import (
-	"slices"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -125,6 +125,9 @@ func (r *Replica) readConfirmed(s raft.ReadState, out *Effects) {
 	if s.Index < q.requested[answered].known {
 		r.markDiverged() // the leader does not know what was committed before the request
 		return
+	}
+	if !q.confirmed {
+		r.catchUp.missedUpTo = s.Index
 	}
 	q.confirmed = true
 	end := answered + 1

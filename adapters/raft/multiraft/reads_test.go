@@ -26,11 +26,11 @@ func TestLateConfirmationCountsOnlyForEarlierReads(t *testing.T) {
 	follower := c.others(c.leader())[0]
 	held := c.holdConfirmations()
 	c.step(follower, Read{Ticket: 1})
-	c.pass(2 * readRetryTicks)
+	c.pass(readRetryTicks)
 	c.commit("b", 1) // The first response now has an old index, which is no divergence.
 	second := len(*held)
 	c.step(follower, Read{Ticket: 2})
-	c.pass(2 * readRetryTicks)
+	c.pass(readRetryTicks)
 
 	for _, m := range (*held)[:second] {
 		c.step(follower, Receive{Message: m})

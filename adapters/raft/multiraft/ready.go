@@ -37,6 +37,10 @@ func (r *Replica) emitMessage(m *raftpb.Message, out *Effects) {
 		return // A leader that heard from it would resend entries after each heartbeat, and make snapshots for it.
 	}
 	switch m.GetType() {
+	case raftpb.MsgApp:
+		if !r.trimProbe(m) {
+			return
+		}
 	case raftpb.MsgHeartbeat:
 		r.announceNeeded(m)
 	case raftpb.MsgSnap:
@@ -84,6 +88,7 @@ func (r *Replica) updateState(ready raft.Ready, out *Effects) {
 	}
 	if role == raft.StateLeader {
 		r.startRetaining()
+		clear(r.catchUp.probed)
 	}
 	if lost {
 		r.settled = false
@@ -101,6 +106,7 @@ func (r *Replica) emitAppend(m *raftpb.Message, out *Effects) {
 		h.term, h.vote = m.GetTerm(), m.GetVote()
 	}
 	a := &Append{Write: LogWrite{Group: r.group, Entries: m.GetEntries()}}
+	a.isBacklog = len(a.Write.Entries) > 0 && a.Write.Entries[0].GetIndex() <= r.catchUp.missedUpTo
 	a.responses = r.deliverPreVotes(m.GetResponses(), out)
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		r.resetToSnapshot(s, a)

@@ -115,6 +115,7 @@ type Replica struct {
 	change    change
 	snapshots snapshots
 	retention retention
+	catchUp   catchUp
 	loss      loss
 	retired   *Append // set once the log is known to have lost its tail; see retire
 	diverged  bool    // see markDiverged
@@ -172,12 +173,13 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r.hardState.term, r.hardState.vote = r.term, rec.Stored.HardState.GetVote()
 	r.planAbstention()
 	r.planTermSkip(c.ReadNonce)
+	r.catchUp.probed = map[uint64]uint64{}
 	r.reads.nonce = c.ReadNonce
 	r.retention = retention{budget: c.RetentionBudget, diskShort: c.DiskShort, durable: rec.Applied.Index}
 	r.view = &view{
 		log: c.Log, group: c.Group, hardState: rec.Stored.HardState, confState: confState,
 		truncated: rec.Stored.Truncated, last: rec.Stored.Last, bytesMax: c.Limits.CacheBytesMax,
-		snapshot: r.offerSnapshot, history: rec.Stored.History,
+		snapshot: r.offerSnapshot, history: rec.Stored.History, applied: rec.Applied.Index,
 	}
 	r.node, err = raft.NewRawNode(r.raftConfig(c.Logger))
 	if err != nil {
@@ -259,6 +261,7 @@ func (r *Replica) Step(now time.Duration, events []Event, out *Effects) (err err
 		r.proposeWaiting(out)
 		r.requestReads()
 		if !r.node.HasReady() {
+			r.requestEntries(out)
 			out.WantSnapshot = out.WantSnapshot || r.snapshots.wanted
 			out.Offered = cmp.Or(r.snapshots.offered, out.Offered)
 			r.snapshots.wanted, r.snapshots.offered = false, nil
@@ -284,6 +287,8 @@ func (r *Replica) process(event Event, out *Effects) error {
 		r.appended(e.Append, out)
 	case Applied:
 		return r.entriesApplied(e, out)
+	case EntriesLoaded:
+		return r.entriesLoaded(e)
 	case Durable:
 		r.retention.durable = max(r.retention.durable, e.Index)
 		r.truncate(out)
@@ -302,6 +307,7 @@ func (r *Replica) process(event Event, out *Effects) error {
 	case SnapshotSent:
 		r.snapshotSent(e)
 	case Unreachable:
+		delete(r.catchUp.probed, e.Replica)
 		r.node.ReportUnreachable(e.Replica)
 	default:
 		return fault.Newf(fault.Internal, "unknown_event", "%T is not an event of a replica", event)

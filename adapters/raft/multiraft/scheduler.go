@@ -25,6 +25,7 @@ type group struct {
 
 	stepping sync.Mutex // held while a worker steps the group
 	applying sync.Mutex // held while a worker applies to its state machine
+	loading  sync.Mutex // held while a worker reads its log
 
 	mu struct {
 		sync.Mutex
@@ -203,6 +204,9 @@ func (g *group) dispatch(out *Effects) {
 	}
 	if len(out.Applies) > 0 || out.Install != nil {
 		g.addApplies(out)
+	}
+	if out.Load != nil {
+		n.loads <- pendingLoad{group: g, load: out.Load}
 	}
 	for _, d := range out.Done {
 		g.complete(d.Ticket, result{group: g.id, outcome: d.Outcome, err: d.Err})

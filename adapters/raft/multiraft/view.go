@@ -29,6 +29,12 @@ type view struct {
 	applied     uint64 // entries after it stay in memory longer, because they are read soon
 	alone       bool   // no other replica will read applied entries
 
+	// termStarts has the first entry of each term among those that were appended in this run, so that their terms need
+	// no I/O.
+	termStarts []LogPoint
+	loaded     []*raftpb.Entry // the result of a LoadEntries, while raft sends it
+	withheld   bool            // raft has asked for entries that need loading
+
 	snapshot func() (*raftpb.Snapshot, error)
 }
 
@@ -71,8 +77,10 @@ func (v *view) Term(index uint64) (uint64, error) {
 	case index > v.last:
 		return 0, raft.ErrUnavailable
 	}
-	if first := v.recentFirst(); index >= first {
-		return v.recent[index-first].GetTerm(), nil
+	for _, start := range slices.Backward(v.termStarts) {
+		if index >= start.Index {
+			return start.Term, nil
+		}
 	}
 	term, err := v.log.Term(v.group, index)
 	if err != nil {
@@ -81,7 +89,26 @@ func (v *view) Term(index uint64) (uint64, error) {
 	return term, nil
 }
 
+// Entries returns nothing in place of entries that need loading. Raft then sends none, as it does when a follower's
+// window is full.
 func (v *view) Entries(lo, hi, bytesMax uint64) ([]*raftpb.Entry, error) {
+	switch {
+	case !v.needsLoading(lo):
+		return v.read(lo, hi, bytesMax)
+	case len(v.loaded) > 0 && v.loaded[0].GetIndex() == lo:
+		return v.loaded, nil
+	}
+	v.withheld = true
+	return nil, nil
+}
+
+// needsLoading reports whether an entry is only on disk, and applied. Raft reads such entries only to send them.
+func (v *view) needsLoading(index uint64) bool {
+	return index > v.truncated.Index && index <= v.applied && index < v.recentFirst()
+}
+
+// read returns entries from memory, or waits for the disk.
+func (v *view) read(lo, hi, bytesMax uint64) ([]*raftpb.Entry, error) {
 	if lo <= v.truncated.Index {
 		return nil, raft.ErrCompacted
 	}
@@ -130,8 +157,12 @@ func (v *view) append(entries []*raftpb.Entry) {
 		v.recent = v.recent[:from-first]
 	}
 	v.recent = append(v.recent, entries...)
+	v.termStarts = slices.DeleteFunc(v.termStarts, func(start LogPoint) bool { return start.Index >= from })
 	for _, e := range entries {
 		v.recentBytes += entryMemory(e)
+		if n := len(v.termStarts); n == 0 || v.termStarts[n-1].Term != e.GetTerm() {
+			v.termStarts = append(v.termStarts, LogPoint{Index: e.GetIndex(), Term: e.GetTerm()})
+		}
 	}
 	v.last = entries[len(entries)-1].GetIndex()
 	v.trim()
@@ -176,12 +207,16 @@ func (v *view) evict(n int) {
 // reset makes the log empty after at.
 func (v *view) reset(at LogPoint) {
 	v.evict(len(v.recent))
+	v.termStarts = nil
 	v.truncated, v.last = at, at.Index
 }
 
 // truncate drops the entries up to and including the point, which is inside the log.
 func (v *view) truncate(at LogPoint) {
 	v.truncated = at
+	for len(v.termStarts) > 1 && v.termStarts[1].Index <= at.Index {
+		v.termStarts = v.termStarts[1:]
+	}
 	if first := v.recentFirst(); at.Index >= first {
 		v.evict(int(at.Index - first + 1))
 	}
