@@ -34,6 +34,8 @@ const (
 	// pingAfter exceeds the second between two reports to the meta group's leader, whose connections need no pings.
 	pingAfter = 1100 * time.Millisecond
 	pingMax   = 1400 * time.Millisecond
+	// frameBytesMax bounds a frame of HTTP/2. Only a whole frame shows that the peer runs, and a ping waits behind it.
+	frameBytesMax = 64 << 10
 	// callMax is the timeout of a call that arrives without a deadline.
 	callMax = 30 * time.Second
 	// requestBytesMax bounds a request. The largest ones carry a command.
@@ -49,8 +51,9 @@ const (
 func http2Config() *http.HTTP2Config {
 	return &http.HTTP2Config{
 		MaxConcurrentStreams: streamsMax, SendPingTimeout: pingAfter, PingTimeout: pingMax,
-		WriteByteTimeout: PeerSilenceMax,
-		MaxReadFrameSize: 1 << 20, MaxReceiveBufferPerConnection: 4<<20 - 1, MaxReceiveBufferPerStream: 4<<20 - 1,
+		WriteByteTimeout:              PeerSilenceMax,
+		MaxReadFrameSize:              frameBytesMax,
+		MaxReceiveBufferPerConnection: 4<<20 - 1, MaxReceiveBufferPerStream: 4<<20 - 1,
 	}
 }
 

@@ -79,12 +79,13 @@ func (d *Dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	defer cancel()
 	dial := d.DialContext
 	if dial == nil {
-		dial = (&net.Dialer{KeepAliveConfig: keepAlive()}).DialContext
+		dial = (&net.Dialer{}).DialContext
 	}
 	raw, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
+	configureSocket(raw)
 	return raw, nil
 }
 

@@ -49,12 +49,6 @@ const (
 	messageBytesMax = 8 << 10
 )
 
-// keepAlive makes TCP detect within 11 s that the peer's machine is gone. The kernel of a stopped process still
-// responds to the probes, so users of a connection need their own heartbeats to detect that.
-func keepAlive() net.KeepAliveConfig {
-	return net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
-}
-
 // Purpose says what a connection is for. It is exchanged in the authenticated handshake.
 type Purpose string
 

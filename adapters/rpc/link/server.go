@@ -110,7 +110,7 @@ func (s *Server) hijack(w http.ResponseWriter) (net.Conn, error) {
 		s.untrack(raw)
 		return nil, Reject(Malformed, "the other end sent data before the upgrade was complete")
 	}
-	setKeepAlive(raw)
+	configureSocket(raw)
 	const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n\r\n"
 	if _, err := raw.Write([]byte(switching)); err != nil {
 		s.untrack(raw)

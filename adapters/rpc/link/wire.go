@@ -3,7 +3,6 @@ package link
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 )
@@ -48,19 +47,5 @@ func rejectionOfResponse(resp *http.Response, address string) *RejectionError {
 	return &RejectionError{
 		Reason: NotANode, Message: fmt.Sprintf("the address returns HTTP status %d and does not accept links",
 			resp.StatusCode), Remote: true,
-	}
-}
-
-// setKeepAlive applies keepAlive to a connection that the HTTP server's listener accepted, and may have wrapped.
-func setKeepAlive(c net.Conn) {
-	for {
-		wrapper, ok := c.(interface{ NetConn() net.Conn })
-		if !ok {
-			break
-		}
-		c = wrapper.NetConn()
-	}
-	if t, ok := c.(*net.TCPConn); ok {
-		_ = t.SetKeepAliveConfig(keepAlive()) // users of the link also have their own heartbeats
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 const (
 	// pieceBytes is how much the peer must accept within one write deadline.
-	pieceBytes = 256 << 10
+	pieceBytes = 128 << 10
 	// readBufferBytes is the most that one read from a connection returns.
 	readBufferBytes = 64 << 10
 	// retainedBytesMax bounds a buffer that is retained between frames.

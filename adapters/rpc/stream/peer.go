@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,138 +12,42 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// peer sends messages to one node. They are queued while a connection is open or being opened. Between attempts they
-// are dropped immediately, because raft will send more recent ones later.
+// peer sends messages to one node, over two connections that are opened and closed together. With heartbeats alone, a
+// follower would keep a leader whose entries do not reach it.
 type peer struct {
-	t          *Transport
-	node       cluster.NodeID
-	wake       chan struct{} // signaled when the queue may be non-empty
-	delayTimer *time.Timer   // wakes the sender for delayed messages
-	mu         struct {
-		sync.Mutex
-		queue   []queued
-		bytes   int
-		appends map[uint64]int // by Raft group: the queue index of its last MsgApp, if known
-		due     time.Time      // when delayTimer fires; zero if it is stopped
-		down    bool           // the last attempt failed, so nothing is queued
-	}
-	logged string // the last logged failure; "" after a success
-}
-
-type queued struct {
-	group   uint64
-	message *raftpb.Message
-	size    int
+	t       *Transport
+	node    cluster.NodeID
+	entries *lane  // appends and offers of snapshots, which may be large
+	control *lane  // all other messages, which must not wait for those
+	logged  string // the last logged failure; "" after a success
 }
 
 func newPeer(t *Transport, node cluster.NodeID) *peer {
-	p := &peer{t: t, node: node, wake: make(chan struct{}, 1)}
-	p.mu.appends = map[uint64]int{}
-	p.delayTimer = time.AfterFunc(time.Hour, p.signal)
-	p.delayTimer.Stop()
-	return p
+	return &peer{t: t, node: node, entries: newLane(t, node), control: newLane(t, node)}
 }
 
-// waitingBytesMax is the queue size at which messages are sent even if they could wait longer.
-const waitingBytesMax = 256 << 10
-
-// enqueue queues a message that may be delayed by up to wait, and reports whether the queue accepted it.
+// enqueue queues a message that may be delayed by up to wait, and reports whether its lane accepted it.
 func (p *peer) enqueue(q queued, wait time.Duration) bool {
-	limits := &p.t.config.Limits
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fits := !p.mu.down && len(p.mu.queue) < limits.QueueMessagesMax &&
-		(p.mu.bytes+q.size <= limits.QueueBytesMax || len(p.mu.queue) == 0)
-	if fits {
-		p.addLocked(q)
+	if carriesLog(q.message) {
+		return p.entries.enqueue(q, wait)
 	}
-	if !fits || wait == 0 || p.mu.bytes >= waitingBytesMax {
-		p.signal() // if the peer is down, this starts the next connection attempt
-	} else if due := time.Now().Add(wait); p.mu.due.IsZero() || due.Before(p.mu.due) {
-		p.mu.due = due
-		p.delayTimer.Reset(wait)
+	if q.message.GetType() == raftpb.MsgReadIndexResp {
+		p.entries.flush() // The read waits for them.
 	}
-	return fits
+	return p.control.enqueue(q, wait)
 }
 
-// addLocked queues a message. Entries that continue a queued MsgApp are coalesced with it, so that the receiver steps
-// and responds only once.
-func (p *peer) addLocked(q queued) {
-	if q.message.GetType() == raftpb.MsgApp {
-		if i, known := p.mu.appends[q.group]; known {
-			if last := &p.mu.queue[i]; last.size+q.size <= waitingBytesMax && isContinuation(q.message, last.message) {
-				last.message.Entries, last.message.Commit = append(last.message.Entries,
-					q.message.GetEntries()...), q.message.Commit
-				p.mu.bytes, last.size = p.mu.bytes+q.size, last.size+q.size
-				return
-			}
-		}
-		p.mu.appends[q.group] = len(p.mu.queue)
-		q.message.Entries = slices.Clip(q.message.GetEntries()) // the spare capacity belongs to raft
-	}
-	p.mu.queue = append(p.mu.queue, q)
-	p.mu.bytes += q.size
+// carriesLog reports whether a message is an append or the offer of a snapshot.
+func carriesLog(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp || m.GetType() == raftpb.MsgSnap
 }
 
-// isContinuation reports whether the MsgApp m starts where before, from the same leader, ends.
-func isContinuation(m, before *raftpb.Message) bool {
-	return m.GetTo() == before.GetTo() && m.GetFrom() == before.GetFrom() && m.GetTerm() == before.GetTerm() &&
-		m.GetIndex() == before.GetIndex()+uint64(len(before.GetEntries()))
-}
-
-// signal wakes the sender to check the queue.
-func (p *peer) signal() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
-
-// take moves messages for one frame from the queue to batch and returns how many are left.
-func (p *peer) take(batch []queued) ([]queued, int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	n, bytes := 0, 0
-	for n < len(p.mu.queue) && (n == 0 || bytes+p.mu.queue[n].size <= p.t.config.Limits.FrameBytesTarget) {
-		bytes += p.mu.queue[n].size
-		n++
-	}
-	batch = append(batch[:0], p.mu.queue[:n]...)
-	left := copy(p.mu.queue, p.mu.queue[n:])
-	clear(p.mu.queue[left:])
-	p.mu.queue = p.mu.queue[:left]
-	p.mu.bytes -= bytes
-	p.stopWaitingLocked() // the sender continues until the queue is empty
-	return batch, left
-}
-
-// stopWaitingLocked resets the coalescing and delay state. Call it after each removal from the queue.
-func (p *peer) stopWaitingLocked() {
-	clear(p.mu.appends)
-	p.mu.due = time.Time{}
-	p.delayTimer.Stop()
-}
-
-// setDown sets whether messages are dropped from now on; going down also drops the queue.
 func (p *peer) setDown(down bool) {
-	p.mu.Lock()
-	p.mu.down = down
-	var lost []queued
-	if down {
-		lost, p.mu.queue, p.mu.bytes = p.mu.queue, nil, 0
-		p.stopWaitingLocked()
-	}
-	p.mu.Unlock()
-	p.drop(lost)
+	p.entries.setDown(down)
+	p.control.setDown(down)
 }
 
-func (p *peer) drop(lost []queued) {
-	for _, q := range lost {
-		p.t.drop(p.node, q.group, q.message)
-	}
-}
-
-// run keeps a connection to the peer open while there is something to send.
+// run keeps the connections to the peer open while there is something to send.
 func (p *peer) run(ctx context.Context) {
 	defer p.setDown(true)
 	failures := 0
@@ -152,7 +55,8 @@ func (p *peer) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-p.wake:
+		case <-p.entries.wake:
+		case <-p.control.wake:
 		}
 		began := time.Now()
 		err := p.connect(ctx)
@@ -185,30 +89,40 @@ func (p *peer) logFailure(err error) {
 	}
 }
 
-// connect dials and sends until the connection breaks.
+// connect dials, and sends until one of the connections breaks or ctx is done.
 func (p *peer) connect(ctx context.Context) error {
-	dialing, cancel := context.WithTimeout(ctx, dialMax)
-	conn, err := p.t.config.Dial(dialing, p.node)
-	cancel()
-	if err != nil {
-		return fmt.Errorf("connect: %w", err)
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var work sync.WaitGroup
+	var conns [2]net.Conn
+	for i := range conns {
+		work.Go(func() {
+			dialing, cancel := context.WithTimeout(ctx, dialMax)
+			defer cancel()
+			conn, err := p.t.config.Dial(dialing, p.node)
+			if err != nil {
+				fail(fmt.Errorf("connect: %w", err))
+				return
+			}
+			context.AfterFunc(ctx, func() { _ = conn.Close() }) // also ends its sender
+			conns[i] = conn
+		})
 	}
-	p.signal() // the message that triggered this attempt may be queued
+	work.Wait()
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	p.t.config.Observer.Connected(p.node)
 	if p.logged != "" {
 		p.logged = ""
 		p.t.config.Log.Info().Stringer("peer", p.node).Msg("sending Raft messages to the node again")
 	}
-	return p.stream(ctx, conn)
-}
-
-// stream sends frames over conn until it breaks or ctx is done, and then closes it.
-func (p *peer) stream(ctx context.Context, conn net.Conn) error {
-	s := newSender(p, conn)
-	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	defer stopClose()
-	err := s.run()
-	_ = conn.Close() // also stops readPongs
-	s.pongs.Wait()
-	return err
+	for i, l := range []*lane{p.control, p.entries} {
+		s := newSender(l, conns[i])
+		l.signal() // the message that triggered this attempt may be queued
+		work.Go(func() { fail(s.run(ctx)) })
+		work.Go(func() { fail(s.readPongs()) })
+	}
+	work.Wait()
+	return context.Cause(ctx)
 }

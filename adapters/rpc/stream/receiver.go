@@ -11,7 +11,7 @@ import (
 )
 
 // Serve receives the messages that the node from sends over conn, and closes conn. It returns an error when the
-// connection ends or breaks, or when nothing arrives for PeerSilenceMax. It returns nil when ctx is done.
+// connection ends or breaks, or when nothing arrives for SenderSilenceMax. It returns nil when ctx is done.
 func (t *Transport) Serve(ctx context.Context, from cluster.NodeID, conn net.Conn) error {
 	stopClose := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stopClose()
@@ -24,7 +24,7 @@ func (t *Transport) Serve(ctx context.Context, from cluster.NodeID, conn net.Con
 }
 
 func (t *Transport) receive(from cluster.NodeID, conn net.Conn) error {
-	r := frame.NewReader(bufio.NewReaderSize(timedConn{conn, PeerSilenceMax}, readBufferBytes), raftLimits)
+	r := frame.NewReader(bufio.NewReaderSize(timedConn{conn, SenderSilenceMax}, readBufferBytes), raftLimits)
 	writer := timedConn{conn, pongMax}
 	var pong []byte
 	for {

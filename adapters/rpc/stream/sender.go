@@ -1,11 +1,11 @@
 package stream
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"net"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,73 +13,84 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/beat"
 )
 
-// framesPerDrainMax bounds the frames that the sender writes before it handles other events.
-const framesPerDrainMax = 16
+const (
+	// framesPerDrainMax bounds the frames that the sender writes before it handles other events.
+	framesPerDrainMax = 16
+	// A ping travels behind the messages before it, of which the network may hold bufferedBytesMax. Its pong gets
+	// another pongMax for each pongBytes of them.
+	pongBytes        = 256 << 10
+	bufferedBytesMax = 4 << 20
+)
 
 // sender is the writing end of one connection.
 type sender struct {
-	p        *peer
+	lane     *lane
 	conn     timedConn
 	begin    time.Time
 	frame    []byte
 	batch    []queued
-	pingDue  *time.Timer // fires if no messages have taken a ping along
+	due      *time.Timer // fires if no messages have taken a ping along
 	pinged   time.Time
-	awaiting atomic.Bool   // the last ping has no pong yet
-	ended    chan struct{} // closed when reading from the peer has ended
-	pongs    sync.WaitGroup
-	pongErr  error // set before ended is closed
+	unpinged int         // bytes of messages since the last ping
+	awaiting atomic.Bool // the last ping has no pong yet
 }
 
-func newSender(p *peer, conn net.Conn) *sender {
-	s := &sender{
-		p: p, conn: timedConn{conn, pongMax}, begin: time.Now(), pinged: time.Now(),
-		pingDue: time.NewTimer(pingInterval), ended: make(chan struct{}),
+func newSender(l *lane, conn net.Conn) *sender {
+	return &sender{
+		lane: l, conn: timedConn{conn, pongMax}, begin: time.Now(), pinged: time.Now(),
+		due: time.NewTimer(pingInterval),
 	}
-	s.pongs.Go(s.readPongs)
-	return s
 }
 
-// run sends queued messages as soon as it is signaled, and a ping every pingInterval, until the connection breaks.
-func (s *sender) run() error {
-	defer s.pingDue.Stop()
-	for {
+// run sends queued messages as soon as it is signaled, until the connection breaks or ctx is done.
+func (s *sender) run(ctx context.Context) (err error) {
+	defer s.due.Stop()
+	for err == nil {
 		select {
-		case <-s.ended:
-			return s.pongErr
-		case <-s.p.wake:
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-s.lane.wake:
 			runtime.Gosched() // Go runs a woken goroutine next; yield so that others can add their messages
-			if err := s.drain(); err != nil {
-				return err
-			}
-		case <-s.pingDue.C:
-			s.pingDue.Reset(pingInterval)
-			s.beginWrite()
-			if _, err := s.conn.Write(s.frame); err != nil {
-				return err
-			}
+			err = s.drain()
+		case <-s.due.C:
+			err = s.keepAlive()
 		}
 	}
+	return err
+}
+
+// keepAlive sends a ping behind the last messages. An idle connection gets an empty frame, which needs no response.
+func (s *sender) keepAlive() error {
+	if s.unpinged > 0 {
+		s.due.Reset(pingInterval)
+		s.beginWrite()
+	} else {
+		s.due.Reset(beat.Until(time.Now(), keepAliveInterval))
+		s.frame = frame.Begin(s.frame[:0], frame.RaftMessages)
+		frame.Seal(s.frame)
+	}
+	_, err := s.conn.Write(s.frame)
+	return err
 }
 
 // drain sends the queue in frames. It stops after framesPerDrainMax, so that a late pong is noticed.
 func (s *sender) drain() error {
 	for range framesPerDrainMax {
 		var left int
-		s.batch, left = s.p.take(s.batch)
+		s.batch, left = s.lane.take(s.batch)
 		if len(s.batch) == 0 {
 			return nil
 		}
 		err := s.sendBatch(left)
 		if err != nil {
-			s.p.drop(s.batch)
+			s.lane.drop(s.batch)
 		}
 		clear(s.batch)
 		if err != nil {
 			return err
 		}
 	}
-	s.p.signal()
+	s.lane.signal()
 	return nil
 }
 
@@ -100,10 +111,11 @@ func (s *sender) sendBatch(left int) error {
 		return fmt.Errorf("send frame: %d bytes exceed %d", n, batchBytesMax)
 	}
 	frame.Seal(s.frame[start:])
+	s.unpinged += len(s.frame)
 	if _, err := s.conn.Write(s.frame); err != nil {
 		return err
 	}
-	s.p.t.config.Observer.FrameSent(s.p.node, len(s.batch), len(s.frame)-start, left)
+	s.lane.t.config.Observer.FrameSent(s.lane.node, len(s.batch), len(s.frame)-start, left)
 	return nil
 }
 
@@ -115,32 +127,30 @@ func (s *sender) beginWrite() {
 	}
 	s.awaiting.Store(true)
 	s.pinged = time.Now()
-	s.pingDue.Reset(pingInterval)
-	_ = s.conn.SetReadDeadline(s.pinged.Add(pongMax)) // fails only on a closed connection, as the write then does
+	s.due.Reset(pingInterval)
+	wait := pongMax * time.Duration(1+min(s.unpinged, bufferedBytesMax)/pongBytes)
+	s.unpinged = 0
+	_ = s.conn.SetReadDeadline(s.pinged.Add(wait)) // fails only on a closed connection, as the write then does
 	s.frame = binary.LittleEndian.AppendUint64(frame.Begin(s.frame, frame.Ping), uint64(s.pinged.Sub(s.begin)))
 	frame.Seal(s.frame)
 }
 
 // readPongs receives the responses to pings, each of which sets a deadline.
-func (s *sender) readPongs() {
-	defer close(s.ended)
+func (s *sender) readPongs() error {
 	r := frame.NewReader(s.conn.Conn, raftLimits)
 	for {
 		kind, payload, err := r.Next()
 		if err != nil {
-			s.pongErr = fmt.Errorf("await the response to a ping: %w", err)
-			return
+			return fmt.Errorf("await the response to a ping: %w", err)
 		}
 		if kind != frame.Pong || len(payload) != pingBytes {
-			s.pongErr = fmt.Errorf("stream ended: kind %d came back: %w", kind, frame.ErrInvalid)
-			return
+			return fmt.Errorf("stream ended: kind %d came back: %w", kind, frame.ErrInvalid)
 		}
 		sent := time.Duration(binary.LittleEndian.Uint64(payload))
-		s.p.t.config.Observer.RoundTrip(s.p.node, time.Since(s.begin)-sent)
+		s.lane.t.config.Observer.RoundTrip(s.lane.node, time.Since(s.begin)-sent)
 		_ = s.conn.SetReadDeadline(time.Time{}) // fails only on a closed connection, as the next read then does
 		if awaited := s.awaiting.Swap(false); !awaited {
-			s.pongErr = fmt.Errorf("stream ended: a pong without a ping: %w", frame.ErrInvalid)
-			return
+			return fmt.Errorf("stream ended: a pong without a ping: %w", frame.ErrInvalid)
 		}
 	}
 }

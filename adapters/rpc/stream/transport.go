@@ -1,7 +1,7 @@
 // Package stream carries the high-volume traffic between nodes, as frames (package frame) on persistent connections
 // (package link):
 //
-//   - Raft messages: a Transport multiplexes the messages of all Raft groups over one connection to each peer.
+//   - Raft messages: a Transport multiplexes the messages of all Raft groups over two connections to each peer.
 //   - Proposals, which are commands for a shard that another node leads: Proposals is the client and ProposalServer the
 //     server.
 //   - Shard snapshots: a SnapshotFetcher pulls them from a SnapshotSender.
@@ -25,11 +25,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// A peer that is stopped, partitioned or gone is detected within PeerSilenceMax. The sender pings every pingInterval
-// and waits pongMax for the pong; the receiver waits PeerSilenceMax for any bytes.
+// A peer that is stopped, partitioned or gone is detected within PeerSilenceMax of a message to it. While there are
+// messages, the sender pings every pingInterval and waits pongMax for the pong.
 const (
 	PeerSilenceMax = 5 * time.Second
+	// SenderSilenceMax is how long the receiver waits for any bytes.
+	SenderSilenceMax = keepAliveInterval + PeerSilenceMax
 
+	// keepAliveInterval is the time between the empty frames of an idle connection. Receivers up to release e503ac19
+	// wait only for PeerSilenceMax.
+	keepAliveInterval = 2 * time.Second
 	// pingInterval ends between two beats, so that the heartbeats before it take the ping along.
 	pingInterval = time.Second + beat.Interval/2
 	pongMax      = PeerSilenceMax - pingInterval
@@ -42,7 +47,7 @@ const (
 // reconnectBackoff is the delay after a failed attempt to connect.
 var reconnectBackoff = backoff.Exponential{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// Limits bound the queue of one peer. A zero field selects its default.
+// Limits bound each of the two queues of a peer. A zero field selects its default.
 type Limits struct {
 	// QueueMessagesMax bounds the queued messages. The default is 16,384.
 	QueueMessagesMax int
@@ -154,7 +159,7 @@ func (t *Transport) Send(group uint64, m *raftpb.Message, wait time.Duration) {
 // drop counts a message that will not arrive, and reports it to Lost if raft needs to know.
 func (t *Transport) drop(node cluster.NodeID, group uint64, m *raftpb.Message) {
 	t.config.Observer.MessagesDropped(node, 1)
-	if typ := m.GetType(); typ == raftpb.MsgApp || typ == raftpb.MsgSnap {
+	if carriesLog(m) {
 		t.config.Lost(group, m)
 	}
 }

@@ -136,6 +136,16 @@ func (s *sink) serve(tb testing.TB, conn net.Conn) {
 	})
 }
 
+// serveBoth serves the two connections of a peer, and returns them.
+func (s *sink) serveBoth(tb testing.TB, far <-chan net.Conn) []net.Conn {
+	tb.Helper()
+	conns := []net.Conn{<-far, <-far}
+	for _, conn := range conns {
+		s.serve(tb, conn)
+	}
+	return conns
+}
+
 // loopback returns the two ends of a TCP connection.
 func loopback(tb testing.TB) (near, far net.Conn) {
 	tb.Helper()
@@ -314,9 +324,11 @@ func TestStoppedPeerIsDetected(t *testing.T) {
 				})
 				begin := time.Now()
 				send(a, appendTo(2, 1, []byte("x")))
-				conn := <-far
-				defer func() { _ = conn.Close() }()
-				go freeze(conn)
+				for range 2 {
+					conn := <-far
+					defer func() { _ = conn.Close() }()
+					go freeze(conn)
+				}
 				for seen.disconnected.Load() == 0 {
 					time.Sleep(10 * time.Millisecond)
 				}
@@ -335,8 +347,8 @@ func TestUnresponsiveSenderIsDetected(t *testing.T) {
 		defer func() { _ = near.Close() }()
 		begin := time.Now()
 		s.serve(t, far)
-		if err := <-s.err; err == nil || time.Since(begin) != stream.PeerSilenceMax {
-			t.Errorf("after %v: %v, want an error after %v", time.Since(begin), err, stream.PeerSilenceMax)
+		if err := <-s.err; err == nil || time.Since(begin) != stream.SenderSilenceMax {
+			t.Errorf("after %v: %v, want an error after %v", time.Since(begin), err, stream.SenderSilenceMax)
 		}
 	})
 }
@@ -348,7 +360,7 @@ func TestPingsTravelWithHeartbeats(t *testing.T) {
 		a := start(t, stream.Config{Dial: pipes(far), Observer: seen})
 		send(a, appendTo(2, 1, nil))
 		s := newSink(t)
-		s.serve(t, <-far)
+		s.serveBoth(t, far)
 		for beats := range int64(50) {
 			<-s.got
 			synctest.Wait()
@@ -369,12 +381,12 @@ func TestIdleStreamStaysOpen(t *testing.T) {
 		a := start(t, stream.Config{Dial: pipes(far), Observer: seen})
 		send(a, appendTo(2, 1, nil))
 		s := newSink(t)
-		s.serve(t, <-far)
+		s.serveBoth(t, far)
 		<-s.got
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		send(a, appendTo(2, 2, nil))
-		if got := <-s.got; got.Message.GetIndex() != 2 || seen.disconnected.Load() != 0 || seen.pongs.Load() != 54 {
+		if got := <-s.got; got.Message.GetIndex() != 2 || seen.disconnected.Load() != 0 || seen.pongs.Load() > 2 {
 			t.Errorf("index=%d disconnected=%d pongs=%d", got.Message.GetIndex(), seen.disconnected.Load(),
 				seen.pongs.Load())
 		}
@@ -387,7 +399,7 @@ func TestMessagesAreBatched(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		a, s := start(t, stream.Config{Dial: pipes(far)}), newSink(t)
 		send(a, appendTo(2, 0, nil))
-		s.serve(t, <-far)
+		s.serveBoth(t, far)
 		<-s.got
 		f := func(bytes int, want time.Duration, waits ...time.Duration) {
 			t.Helper()
@@ -432,7 +444,7 @@ func TestQueuedEntriesAreCoalesced(t *testing.T) {
 		} {
 			a.Send(5, m, time.Millisecond)
 		}
-		s.serve(t, <-far)
+		s.serveBoth(t, far)
 		for _, want := range []*raftpb.Message{entries(1, 0, 2, 2), entries(2, 2, 3, 2), entries(2, 2, 4, 2)} {
 			if got := <-s.got; !proto.Equal(got.Message, want) {
 				t.Errorf("got %v, want %v", got.Message, want)
@@ -445,13 +457,13 @@ func TestReconnectsWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := make(chan net.Conn, 4)
 		dial := pipes(far)
-		var attempts []time.Time
+		var dials atomic.Int64
 		begin := time.Now()
 		seen := &counter{}
 		a := start(t, stream.Config{
 			Observer: seen,
 			Dial: func(ctx context.Context, n cluster.NodeID) (net.Conn, error) {
-				attempts = append(attempts, time.Now())
+				dials.Add(1)
 				if time.Since(begin) < 10*time.Second {
 					return nil, errors.New("connection refused")
 				}
@@ -469,12 +481,12 @@ func TestReconnectsWithBackoff(t *testing.T) {
 			}
 		})
 		s := newSink(t)
-		s.serve(t, <-far)
+		s.serveBoth(t, far)
 		<-s.got
 		if took := time.Since(begin); took > 13*time.Second {
 			t.Errorf("connected after %v although the peer responds after 10 s", took)
 		}
-		if n := len(attempts); n < 8 || n > 20 {
+		if n := dials.Load() / 2; n < 8 || n > 20 {
 			t.Errorf("%d attempts in 10 s, want a few with growing pauses", n)
 		}
 		if seen.dropped.Load() == 0 {
@@ -490,8 +502,7 @@ func TestBrokenStreamIsReopened(t *testing.T) {
 		s := newSink(t)
 		for i := range uint64(5) {
 			send(a, appendTo(2, i, nil))
-			conn := <-far
-			s.serve(t, conn)
+			conn := s.serveBoth(t, far)[i%2] // The end of either takes the other down.
 			if got := <-s.got; got.Message.GetIndex() != i {
 				t.Fatalf("index=%d, want %d", got.Message.GetIndex(), i)
 			}
