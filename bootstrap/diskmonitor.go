@@ -19,6 +19,3 @@ func (m *member) buildDiskMonitor() {
 func (m *member) IsImpaired(id cluster.NodeID) bool {
 	return m.owners.DiskState(id) == ownership.DiskFailed || m.owners.IsFlushBlocked(id)
 }
-
-// NeedsSlowDisk implements route.Disks.
-func (m *member) NeedsSlowDisk() bool { return m.owners.View().NeedsSlowDisk() }

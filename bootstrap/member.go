@@ -204,6 +204,7 @@ func (m *member) run(ctx context.Context, serving func()) error {
 		{"locator", m.locator.Run},
 		{"disk monitor", m.diskMonitor.Run},
 		{"ownership", m.runOwnership},
+		{"proposer", func(ctx context.Context) error { return m.proposer.Run(ctx, m.owners) }},
 		{"retention", m.keeper.Run},
 		{"retention patterns", m.retention.WatchPatterns},
 		{"retention size", m.trimmer.Run},

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -22,6 +23,10 @@ import (
 
 // CallsMax bounds the calls that one client has in flight. Further calls wait until their contexts are done.
 const CallsMax = 256
+
+// proposalDialWait is how long a proposal waits for its connection to open. Nothing has been sent by then, so it can
+// try another node, while the attempt continues.
+const proposalDialWait = 1500 * time.Millisecond
 
 var _ outbound.Node = (*Client)(nil)
 
@@ -93,7 +98,7 @@ func call[Request, Response any](
 	case <-ctx.Done():
 		return nil, false, c.unreachable(ctx.Err())
 	}
-	open, err := c.conn.get(ctx)
+	open, err := c.conn.get(ctx, dialMax)
 	if err != nil {
 		return nil, false, c.unreachable(err)
 	}
@@ -111,15 +116,13 @@ func call[Request, Response any](
 	return nil, true, c.unreachable(err)
 }
 
-// codeUnreachable is the error code of a call that got no response.
-const codeUnreachable = "node_unreachable"
-
 // unreachable returns the error for a call to which the other node did not respond.
 func (c *Client) unreachable(err error) *fault.Error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return outbound.FaultOf(err)
 	}
-	return fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" is unreachable; try again")
+	return fault.Wrap(err, fault.Unavailable, outbound.ErrUnreachable.Code(),
+		"node "+c.node.String()+" is unreachable; try again")
 }
 
 // Propose implements outbound.Proposer on the remote node, which must lead the shard. It returns ErrNotProposed only if
@@ -161,7 +164,7 @@ func (c *Client) submitEach(
 	var open *stream.Proposals
 	err := ctx.Err()
 	if err == nil {
-		open, err = c.proposals.get(ctx)
+		open, err = c.proposals.get(ctx, proposalDialWait)
 	}
 	if err == nil {
 		err = open.Submit(ctx, kind, commands, func(i int, outcome []byte, err error) {
@@ -266,7 +269,8 @@ func (c *Client) TakeSnapshot(
 	dial := func(ctx context.Context) (net.Conn, error) {
 		conn, err := c.dial(ctx, link.Snapshot)
 		if err != nil {
-			return nil, fault.Wrap(err, fault.Unavailable, codeUnreachable, "node "+c.node.String()+" is unreachable")
+			return nil, fault.Wrap(err, fault.Unavailable, outbound.ErrUnreachable.Code(),
+				"node "+c.node.String()+" is unreachable")
 		}
 		return conn, nil
 	}
@@ -277,7 +281,7 @@ func (c *Client) TakeSnapshot(
 // because a flush may take minutes, during which even a healthy node may lose a connection, and flushing is idempotent.
 func (c *Client) Flush(ctx context.Context) error {
 	_, sent, err := call(ctx, c, c.rpc.Flush, &workerpb.FlushRequest{})
-	if err != nil && sent && fault.From(err).Code() == codeUnreachable {
+	if err != nil && sent && errors.Is(err, outbound.ErrUnreachable) {
 		_, _, err = call(ctx, c, c.rpc.Flush, &workerpb.FlushRequest{})
 	}
 	if err != nil {

@@ -20,7 +20,10 @@ const (
 	redialMax   = time.Second
 )
 
-var errClosed = errors.New("the client is closed")
+var (
+	errClosed     = errors.New("the client is closed")
+	errConnecting = errors.New("the connection is not open yet")
+)
 
 // closer is a connection that a conn keeps open.
 type closer interface {
@@ -86,17 +89,19 @@ func (c *conn[T]) Close() {
 	}
 }
 
-// get returns an open connection.
-func (c *conn[T]) get(ctx context.Context) (T, error) {
+// get returns an open connection. It waits up to waitMax for an attempt.
+func (c *conn[T]) get(ctx context.Context, waitMax time.Duration) (T, error) {
 	a, open, err := c.pick()
 	if a == nil {
 		return open, err
 	}
+	var none T
 	select {
 	case <-a.done:
 		return a.open, a.err
+	case <-time.After(waitMax):
+		return none, errConnecting
 	case <-ctx.Done():
-		var none T
 		return none, ctx.Err()
 	}
 }

@@ -29,9 +29,7 @@ func (s *Server) Ownership(ctx context.Context, req *workerpb.OwnershipRequest) 
 
 // Ownership implements outbound.Node. While the call waits, the connection's pings detect a silent node.
 func (c *Client) Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error) {
-	connecting, cancel := context.WithTimeout(ctx, PeerSilenceMax)
-	defer cancel()
-	if _, err := c.conn.get(connecting); err != nil {
+	if _, err := c.conn.get(ctx, PeerSilenceMax); err != nil {
 		return nil, c.unreachable(err)
 	}
 	response, _, err := call(ctx, c, c.rpc.Ownership, &workerpb.OwnershipRequest{Known: known, Seen: seen})

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -14,23 +14,41 @@ import (
 
 var _ outbound.BatchProposer = (*Proposer)(nil)
 
-// offerMax bounds one proposal to another node. Connections detect a frozen node only after seconds; by then the shard
-// has another leader, which the caller's next attempt reaches.
-const offerMax = 1500 * time.Millisecond
-
-// slowOfferMax replaces offerMax while commits wait for a slow disk, since no attempt would see its outcome otherwise.
-const slowOfferMax = 15 * time.Second
-
-// Proposer sends commands and claims to the leader of their shard, on this node or another.
+// Proposer sends commands and claims to the leader of their shard, on this node or another. It has no timeout of its
+// own: a proposal that is merely slow would be sent, and replicated, again.
 type Proposer struct {
 	where   *Map
 	peers   outbound.Peers
 	outages outages
+	offers  offers
 }
 
 // NewProposer returns a proposer.
 func NewProposer(where *Map, peers outbound.Peers) *Proposer {
-	return &Proposer{where: where, peers: peers}
+	p := &Proposer{where: where, peers: peers}
+	p.offers.mu.open = map[*offer]struct{}{}
+	return p
+}
+
+// LeaderChanges announces changes of leaders.
+type LeaderChanges interface {
+	// Changed returns a channel that is closed at the latest when a replica of this node has another leader.
+	Changed() <-chan struct{}
+}
+
+// Run ends the proposals that wait for a replaced leader, until ctx ends. A link detects a frozen node only later.
+func (p *Proposer) Run(ctx context.Context, leaders LeaderChanges) error {
+	for {
+		changed := leaders.Changed()
+		for _, o := range p.offers.list() {
+			o.endIfReplaced(p.where)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
 }
 
 // Propose implements outbound.Proposer.
@@ -38,7 +56,7 @@ func (p *Proposer) Propose(ctx context.Context, id shard.ID, command []byte) ([]
 	if err := p.outages.admit(ctx, id); err != nil {
 		return nil, err
 	}
-	return p.send(ctx, p.where.writers(id), id, command, outbound.Node.Propose)
+	return p.send(ctx, p.where.writers(id), command, outbound.Node.Propose)
 }
 
 // Claim implements outbound.Proposer.
@@ -46,38 +64,36 @@ func (p *Proposer) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte
 	if err := p.outages.admit(ctx, id); err != nil {
 		return nil, err
 	}
-	return p.send(ctx, p.where.writers(id), id, claim, outbound.Node.Claim)
+	return p.send(ctx, p.where.writers(id), claim, outbound.Node.Claim)
 }
 
 // method is the Node method that carries a command or claim.
 type method func(node outbound.Node, ctx context.Context, id shard.ID, data []byte) (outcome []byte, err error)
 
-// send offers data to the likeliest leader among nodes and, as long as it was certainly not proposed, to each other
-// node once. Waiting for an election is left to the caller, which knows its deadline.
-func (p *Proposer) send(
-	ctx context.Context, nodes []cluster.NodeID, id shard.ID, data []byte, by method,
-) (_ []byte, err error) {
-	defer func() { p.outages.record(ctx, id, err) }()
+// send offers data to the likeliest leader and, as long as it was certainly not proposed, to each other candidate once.
+// Waiting for an election is left to the caller, which knows its deadline.
+func (p *Proposer) send(ctx context.Context, to candidates, data []byte, by method) (outcome []byte, err error) {
+	defer func() { p.outages.record(ctx, to.shard, err) }()
 	err = outbound.ErrNotProposed
-	for _, node := range nodes {
-		bounded, end := p.bound(ctx, node)
-		var outcome []byte
-		outcome, err = by(p.peers.At(node), bounded, id, data)
-		again, result := p.handleResponse(ctx, bounded, node, id, err)
-		end()
-		if !again {
-			return outcome, result
+	for ; len(to.nodes) > 0; to = to.rest() {
+		offered, cancel := context.WithCancel(ctx)
+		o := p.offers.begin(p.where, to, cancel)
+		outcome, err = by(p.peers.At(to.first()), offered, to.shard, data)
+		p.offers.remove(o)
+		cancel()
+		if !p.handleResponse(ctx, to, err) {
+			break
 		}
 	}
-	return nil, err
+	return outcome, err
 }
 
 // leaderBatch holds the commands of a batch that have the same likeliest leader.
 type leaderBatch struct {
 	node     cluster.NodeID
 	commands []outbound.ShardCommand
-	indexes  []int              // in the batch
-	others   [][]cluster.NodeID // who else may lead each shard
+	indexes  []int        // in the batch
+	to       []candidates // of each command
 }
 
 // ProposeEach implements outbound.BatchProposer. What a node does not take is offered to others as by Propose.
@@ -95,17 +111,19 @@ func (p *Proposer) ProposeEach(
 			})
 			continue
 		}
-		nodes := p.where.writers(c.Shard)
-		if len(nodes) == 0 {
+		to := p.where.writers(c.Shard)
+		if len(to.nodes) == 0 {
 			onResult(i, nil, outbound.ErrNotProposed)
 			continue
 		}
-		k := slices.IndexFunc(batches, func(s leaderBatch) bool { return s.node == nodes[0] })
+		k := slices.IndexFunc(batches, func(s leaderBatch) bool { return s.node == to.first() })
 		if k < 0 {
-			k, batches = len(batches), append(batches, leaderBatch{node: nodes[0]})
+			k, batches = len(batches), append(batches, leaderBatch{node: to.first()})
 		}
 		s := &batches[k]
-		s.commands, s.indexes, s.others = append(s.commands, c), append(s.indexes, i), append(s.others, nodes[1:])
+		s.commands = append(s.commands, c)
+		s.indexes = append(s.indexes, i)
+		s.to = append(s.to, to)
 	}
 	for k, s := range batches {
 		if k == len(batches)-1 {
@@ -116,50 +134,46 @@ func (p *Proposer) ProposeEach(
 	}
 }
 
+// offerBatch sends commands to their node in one call. If one shard gets another leader, the others stay under way.
 func (p *Proposer) offerBatch(
 	ctx context.Context, s leaderBatch, work *sync.WaitGroup, onResult func(int, []byte, error),
 ) {
-	bounded, end := p.bound(ctx, s.node)
-	defer end()
-	p.peers.At(s.node).ProposeEach(bounded, s.commands, func(k int, outcome []byte, err error) {
-		c := s.commands[k]
-		if again, result := p.handleResponse(ctx, bounded, s.node, c.Shard, err); !again || len(s.others[k]) == 0 {
-			p.outages.record(ctx, c.Shard, result)
-			onResult(s.indexes[k], outcome, result)
-			return
-		}
-		work.Go(func() {
-			outcome, err := p.send(ctx, s.others[k], c.Shard, c.Command, outbound.Node.Propose)
-			onResult(s.indexes[k], outcome, err)
+	offered, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var open atomic.Int64
+	open.Store(int64(len(s.commands)))
+	ended := make([]sync.Once, len(s.commands))
+	end := func(k int, outcome []byte, err error) {
+		ended[k].Do(func() {
+			if open.Add(-1) == 0 {
+				cancel()
+			}
+			to := s.to[k]
+			if !p.handleResponse(ctx, to, err) || len(to.nodes) == 1 {
+				p.outages.record(ctx, to.shard, err)
+				onResult(s.indexes[k], outcome, err)
+				return
+			}
+			work.Go(func() {
+				outcome, err := p.send(ctx, to.rest(), s.commands[k].Command, outbound.Node.Propose)
+				onResult(s.indexes[k], outcome, err)
+			})
 		})
-	})
+	}
+	for k, to := range s.to {
+		o := p.offers.begin(p.where, to, func() { end(k, nil, errLeaderReplaced) })
+		defer p.offers.remove(o)
+	}
+	p.peers.At(s.node).ProposeEach(offered, s.commands, end)
 }
 
-// bound returns the context of an offer to a node.
-func (p *Proposer) bound(ctx context.Context, node cluster.NodeID) (context.Context, context.CancelFunc) {
-	if node == p.where.self { // which does not freeze alone
-		return ctx, func() {}
-	}
-	if p.where.disks.NeedsSlowDisk() {
-		return context.WithTimeout(ctx, slowOfferMax)
-	}
-	return context.WithTimeout(ctx, offerMax)
-}
-
-// handleResponse updates the Map from a node's response for a shard. It returns whether another node may be tried, and
-// the caller's error.
-func (p *Proposer) handleResponse(
-	ctx, bounded context.Context, node cluster.NodeID, id shard.ID, err error,
-) (again bool, result error) {
+// handleResponse updates the Map from the first candidate's response, and reports whether the next may be tried.
+func (p *Proposer) handleResponse(ctx context.Context, to candidates, err error) (again bool) {
 	switch {
 	case err == nil:
-		p.where.leads(id, node)
-	case ctx.Err() != nil:
-	case errors.Is(err, outbound.ErrNotProposed):
-		return true, err
-	case bounded.Err() != nil:
-		p.where.failed(node)
-		return false, outbound.ErrAmbiguous.WithCause(err)
+		p.where.leads(to.shard, to.first())
+	case errors.Is(err, outbound.ErrUnreachable):
+		p.where.unreachable(to.first())
 	}
-	return false, err
+	return ctx.Err() == nil && errors.Is(err, outbound.ErrNotProposed)
 }

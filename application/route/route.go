@@ -6,6 +6,7 @@
 package route
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -23,8 +24,6 @@ type Disks interface {
 	// IsImpaired reports, without blocking, whether the node's disk has stalled or is much slower than the others,
 	// or whether its memory is full of samples that it cannot flush. Its replicas may then be far behind.
 	IsImpaired(node cluster.NodeID) bool
-	// NeedsSlowDisk reports, without blocking, whether a node has a slow disk and no others can take over.
-	NeedsSlowDisk() bool
 }
 
 // Map tracks where shards are, from the cluster state, the leaders that the local replicas follow, and earlier
@@ -89,6 +88,14 @@ func (m *Map) failed(node cluster.NodeID) {
 	m.mu.avoid[node] = m.clock.Monotonic() + avoidFor
 }
 
+// unreachable records that the link to a node is down, so that it probably leads no more.
+func (m *Map) unreachable(node cluster.NodeID) {
+	m.failed(node)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.mu.leaders, func(_ shard.ID, leader cluster.NodeID) bool { return leader == node })
+}
+
 // responded records that a node responded.
 func (m *Map) responded(node cluster.NodeID) {
 	m.mu.Lock()
@@ -98,16 +105,20 @@ func (m *Map) responded(node cluster.NodeID) {
 
 // writers returns the nodes that may lead the shard, the likeliest first: the leader that this node's replica follows,
 // else the node that accepted the last write, then the other holders.
-func (m *Map) writers(id shard.ID) []cluster.NodeID {
-	nodes := m.holders(id)
-	leader := m.leader(id)
-	if i := slices.Index(nodes, leader); i > 0 {
-		nodes = slices.Insert(slices.Delete(nodes, i, i+1), 0, leader)
+func (m *Map) writers(id shard.ID) candidates {
+	c := candidates{shard: id, nodes: m.holders(id), followed: m.followed(id)}
+	leader := c.followed
+	if leader.IsZero() {
+		leader = m.lastWriter(id)
 	}
-	return nodes
+	if i := slices.Index(c.nodes, leader); i > 0 {
+		c.nodes = slices.Insert(slices.Delete(c.nodes, i, i+1), 0, leader)
+	}
+	return c
 }
 
-func (m *Map) leader(id shard.ID) cluster.NodeID {
+// followed returns the leader that this node's replica of the shard knows, or the zero ID.
+func (m *Map) followed(id shard.ID) cluster.NodeID {
 	status, here := m.replicas.Shard(id)
 	if here && status.Leader {
 		return m.self
@@ -117,6 +128,10 @@ func (m *Map) leader(id shard.ID) cluster.NodeID {
 			return node
 		}
 	}
+	return cluster.NodeID{}
+}
+
+func (m *Map) lastWriter(id shard.ID) cluster.NodeID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.mu.leaders[id]

@@ -36,7 +36,6 @@ type fakeCluster struct {
 	state      *cluster.State
 	here       []outbound.ShardStatus
 	failedDisk string // a node
-	slowDisk   bool
 	mu         sync.Mutex
 	called     []string     // node of each request, in order of arrival
 	batches    atomic.Int64 // calls of ProposeEach
@@ -87,8 +86,6 @@ func (w *fakeCluster) router(t *testing.T) (*route.Proposer, *route.Querier) {
 }
 
 func (w *fakeCluster) IsImpaired(node cluster.NodeID) bool { return node.String() == w.failedDisk }
-
-func (w *fakeCluster) NeedsSlowDisk() bool { return w.slowDisk }
 
 func (w *fakeCluster) call(ctx context.Context, node string, shards []shard.ID) error {
 	w.mu.Lock()
@@ -191,6 +188,8 @@ func (n node) ProposeEach(ctx context.Context, commands []outbound.ShardCommand,
 }
 
 func (w *fakeCluster) Shard(s shard.ID) (outbound.ShardStatus, bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	i := slices.IndexFunc(w.here, func(status outbound.ShardStatus) bool { return status.Shard == s })
 	if i < 0 {
 		return outbound.ShardStatus{}, false
@@ -631,44 +630,6 @@ func TestEachLeaderGetsItsCommandsTogether(t *testing.T) {
 		w.batches.Load() != 2 {
 		t.Errorf("responses %q in %d batches, want %q in 2", got, w.batches.Load(), want)
 	}
-}
-
-func TestAFrozenLeaderIsNotWaitedForUntilTheDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newFakeCluster(t, 1, 2, "b", "c")
-		w.respond = func(ctx context.Context, _ string, _ []shard.ID) error {
-			<-ctx.Done()
-			return ctx.Err()
-		}
-		p, _ := w.router(t)
-		start := time.Now()
-		if _, err := p.Propose(t.Context(), 0, nil); !errors.Is(err, outbound.ErrAmbiguous) {
-			t.Fatalf("error %v, want an unknown outcome", err)
-		}
-		if took := time.Since(start); took > 2*time.Second {
-			t.Fatalf("waited %v for a frozen node", took)
-		}
-		var err error
-		p.ProposeEach(t.Context(), []outbound.ShardCommand{{}}, func(_ int, _ []byte, failure error) { err = failure })
-		if took := time.Since(start); took > 4*time.Second || !errors.Is(err, outbound.ErrAmbiguous) {
-			t.Fatalf("error %v after %v of a batch, want an unknown outcome", err, took)
-		}
-	})
-}
-
-func TestALeaderIsWaitedForWhileADiskIsSlow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newFakeCluster(t, 1, 2, "b", "c")
-		w.slowDisk = true
-		w.respond = func(ctx context.Context, _ string, _ []shard.ID) error {
-			time.Sleep(3 * time.Second) // virtual
-			return ctx.Err()
-		}
-		p, _ := w.router(t)
-		if _, err := p.Propose(t.Context(), 0, nil); err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 func TestStaleReadNeedsNoOtherNode(t *testing.T) {

@@ -129,8 +129,3 @@ func (v *View) DiskState(id cluster.NodeID) DiskState {
 	}
 	return DiskHealthy
 }
-
-// NeedsSlowDisk reports whether a live node keeps its work although its disk is slow.
-func (v *View) NeedsSlowDisk() bool {
-	return slices.ContainsFunc(v.Live, func(r Report) bool { return r.Disk.State == DiskSlow })
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
@@ -16,6 +17,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
+
+// ErrUnreachable is wrapped by the error of a call whose link to the other node is down.
+var ErrUnreachable = fault.New(fault.Unavailable, "node_unreachable", "the node is unreachable; try again")
 
 // Peers gives access to the nodes of the cluster.
 type Peers interface {
