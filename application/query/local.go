@@ -78,8 +78,8 @@ func (l *Local) compute(ctx context.Context, shards []shard.ID, op reads.Op) (re
 	return nil, reads.Unsupported(op)
 }
 
-// catchUpMax bounds CatchUp.
-const catchUpMax = time.Second
+// catchUpMax bounds CatchUp, which takes two round trips.
+const catchUpMax = 2 * time.Second
 
 // CatchUp lets the replicas here apply all that was acknowledged, as far as their leaders respond soon.
 func (l *Local) CatchUp(ctx context.Context) {

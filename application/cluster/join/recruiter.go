@@ -19,8 +19,8 @@ const (
 	// recheckInterval is how long a node that does not lead skips an address at which a member has responded. Each
 	// contact costs both ends a TLS handshake, and only the leader can add a node that has replaced that member.
 	recheckInterval = 10 * time.Second
-	// ContactMax bounds one call of one node.
-	ContactMax = 2 * time.Second
+	// ContactMax bounds one call of one node, which takes five round trips with its handshake.
+	ContactMax = 4 * time.Second
 	// adoptionMax bounds the call that transfers the cluster state, which may have megabytes.
 	adoptionMax = 30 * time.Second
 )

@@ -69,7 +69,7 @@ func TestRecruiterRetriesAnAdoption(t *testing.T) {
 		for range 5 {
 			r.Round(t.Context())
 		}
-		if len(*failures) != 1 || time.Since(began) != 2*time.Second {
+		if len(*failures) != 1 || time.Since(began) != join.ContactMax {
 			t.Errorf("failures %q after %v, want only the failed adoption, and one deadline",
 				*failures, time.Since(began))
 		}
@@ -140,7 +140,7 @@ func TestFounderWaitsForEveryHost(t *testing.T) {
 		f := join.NewFounder(self, []string{"b:1", "c:1"}, states.New(t, "a").Blueprint(), "duckdb", contact,
 			states.Clock{}, states.Clock{})
 		state, err := f.Round(t.Context())
-		if want := "waits for b:1 (no response within 2s), c:1 (no answer)"; state != nil || err == nil ||
+		if want := "waits for b:1 (no response within 4s), c:1 (no answer)"; state != nil || err == nil ||
 			err.Error() != want {
 			t.Errorf("Round=%v, %v, want %q", state, err, want)
 		}

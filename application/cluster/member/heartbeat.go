@@ -27,10 +27,13 @@ const (
 	electionRounds = 3
 	// reportMax bounds one call with a report.
 	reportMax = 2 * time.Second
+	// slowReportMax replaces it once reports keep timing out for longer than an election. A reply may carry the cluster
+	// state, whose megabytes would otherwise never arrive over a narrow link.
+	slowReportMax = 30 * time.Second
 	// refreshWait is how long a requested report waits for further requests. It bounds the number of reports.
 	refreshWait = 20 * time.Millisecond
-	// refreshMax bounds Refresh.
-	refreshMax = time.Second
+	// refreshMax bounds Refresh, which takes up to two round trips.
+	refreshMax = 1500 * time.Millisecond
 	// failedRoundsMax is how many rounds without a response mean that this node is cut off.
 	failedRoundsMax = 3
 	// timeKept is how long the cluster time keeps advancing while the leader does not know it: a new one has not heard
@@ -110,6 +113,7 @@ type Heartbeat struct {
 	leader    cluster.NodeID  // the node that accepted the last report; only Round uses it
 	listed    string          // the address in the cluster state since that had Self.Address; only Round uses it
 	searches  int             // rounds that looked for the leader outside the meta group; only Round uses it
+	timeouts  int             // reports that have timed out since one was accepted; only Round uses it
 	unreached bool            // by the leader's last reply; only Round uses it
 	requested chan chan error // by Refresh; each inner channel is buffered for the result
 	removed   atomic.Bool
@@ -298,11 +302,21 @@ func (h *Heartbeat) candidates(state *cluster.State) []cluster.NodeID {
 func (h *Heartbeat) send(
 	ctx context.Context, node cluster.NodeID, report outbound.NodeReport,
 ) (outbound.ReportReply, error) {
-	ctx, cancel := context.WithTimeout(ctx, reportMax)
+	limit := reportMax
+	if h.timeouts >= 2*electionRounds { // A round calls up to two other members of the meta group.
+		limit = slowReportMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	sent := h.Clock.Monotonic()
 	report.Clock, _ = metric.TimestampOf(h.Clock.Now()) // A clock outside the range of timestamps is not reported.
 	reply, err := h.Peers.At(node).Report(ctx, report)
+	switch {
+	case err == nil, limit == slowReportMax && ctx.Err() != nil:
+		h.timeouts = 0
+	case ctx.Err() != nil:
+		h.timeouts++
+	}
 	if reply.Clock != 0 {
 		// A time that seems early by no more than the round trip may have been delayed, and so sets nothing back.
 		roundTrip := metric.Timestamp((h.Clock.Monotonic() - sent).Microseconds())

@@ -29,6 +29,8 @@ const (
 	// transferMax bounds one transfer of leadership. That is a few round trips, but less than the election timeout: the
 	// Raft group accepts no writes while it waits for a replica that did not get the message.
 	transferMax = 300 * time.Millisecond
+	// slowTransferMax replaces it after a transfer has timed out, since a far replica needs two round trips.
+	slowTransferMax = 1500 * time.Millisecond
 	// transferRetryWait is the pause before a stopping node checks again which Raft groups it leads.
 	transferRetryWait = 50 * time.Millisecond
 )
@@ -59,12 +61,13 @@ type Leadership struct {
 	timer    outbound.Timer
 	observer outbound.TaskObserver
 	// consecutive rounds in which this node led the settled Raft group; only Round uses it
-	rounds   map[cluster.RaftGroup]int
-	backoff  map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
-	leaders  cluster.LeaderPlan        // of planned; only Round uses both
-	planned  *cluster.State
-	stopping chan struct{} // closed when TransferAll has ended
-	mu       struct {
+	rounds        map[cluster.RaftGroup]int
+	backoff       map[cluster.RaftGroup]int // rounds until the next attempt to hand over; only Round uses it
+	leaders       cluster.LeaderPlan        // of planned; only Round uses both
+	planned       *cluster.State
+	stopping      chan struct{} // closed when TransferAll has ended
+	slowTransfers sync.Map      // the Raft groups whose last transfer has exceeded transferMax
+	mu            struct {
 		sync.Mutex
 		settled map[cluster.RaftGroup]uint64 // the epoch of the placement that a Raft group led here has reached
 	}
@@ -97,7 +100,7 @@ func (l *Leadership) Run(ctx context.Context) error {
 		}
 	}
 	// The last attempt comes after ctx has ended, for what was transferred to this node at the last moment. Each
-	// attempt takes at most transferMax.
+	// attempt takes at most slowTransferMax.
 	unended := context.WithoutCancel(ctx)
 	for attempt, ended := 0, false; !ended; attempt++ {
 		select {
@@ -193,10 +196,17 @@ func (l *Leadership) change(ctx context.Context, group cluster.RaftGroup, step c
 	limit := changeMax
 	if step.Kind == cluster.StepTransfer {
 		limit = transferMax
+		if _, isSlow := l.slowTransfers.LoadAndDelete(group); isSlow {
+			limit = slowTransferMax
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return l.control.Change(ctx, group, step)
+	err := l.control.Change(ctx, group, step)
+	if limit == transferMax && ctx.Err() != nil {
+		l.slowTransfers.Store(group, true)
+	}
+	return err
 }
 
 // transferStep returns the transfer to the preferred leader, or the zero Step if there is nothing to transfer. A

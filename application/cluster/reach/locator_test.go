@@ -208,7 +208,7 @@ func TestAProbeHasADeadline(t *testing.T) {
 			})
 		began := time.Now()
 		r.Round(t.Context())
-		if took := time.Since(began); took != 2*time.Second {
+		if took := time.Since(began); took != 4*time.Second {
 			t.Errorf("the round took %v, want one deadline", took)
 		}
 		r.wantAddress("b", "b:1")

@@ -15,8 +15,10 @@ const (
 	roundInterval = 3 * time.Second
 	// recheckAfter is when the leader probes a working address again: open links outlive a new firewall rule.
 	recheckAfter = 30 * time.Second
-	// probeMax bounds one probe.
-	probeMax = 2 * time.Second
+	// probeMax bounds one probe, which takes four round trips.
+	probeMax = 4 * time.Second
+	// statusMax bounds a call for the status of replicas.
+	statusMax = 2 * time.Second
 	// lastingRounds is how many rounds a node must not respond at its address before the cluster state is changed, or
 	// the node gets a warning. A restart is shorter.
 	lastingRounds = 5

@@ -63,7 +63,7 @@ func followedLeader(state *cluster.State, s outbound.ShardStatus) (_ cluster.Nod
 
 // fetchShards returns the status of the replicas on the nodes that respond in time.
 func (l *Locator) fetchShards(ctx context.Context, nodes []cluster.NodeID) (all []outbound.ShardStatus) {
-	ctx, cancel := context.WithTimeout(ctx, probeMax)
+	ctx, cancel := context.WithTimeout(ctx, statusMax)
 	defer cancel()
 	for _, list := range outbound.ShardStatuses(ctx, l.peers, nodes) {
 		all = append(all, list...)
