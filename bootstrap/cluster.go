@@ -15,6 +15,7 @@ import (
 	clustermember "github.com/raftmetrics/raftmetrics/application/cluster/member"
 	"github.com/raftmetrics/raftmetrics/application/cluster/owners"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/ingest/bulk"
 	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/retention"
@@ -101,7 +102,7 @@ func (m *member) buildRetention() {
 		Self: n.self().ID(),
 	})
 	m.intake = intake.New(intake.Config{
-		Next:     m.writer,
+		Next:     bulk.NewQueue(m.writer, n.clock, n.clock),
 		Features: m.view, Heartbeat: m.heartbeat, Witness: n.metrics.Witness(m.witness),
 		Checks: []intake.Check{
 			intake.Ahead(n.config.FutureMax, m.witness), intake.Expired(m.view), intake.Archived(m.view),

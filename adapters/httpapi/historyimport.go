@@ -33,7 +33,11 @@ func (s *Server) postHistory(x *response.Exchange, r *http.Request, p params.Par
 			return errHistoryAnnotations
 		}
 		part.Rule = write.Merge(merge.History)
-		ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
+		ctx, cancel := admission.Bounded(
+			r,
+			timeout,
+			s.config.QueryTimeout+admission.RecordTimeout(len(part.Observations)),
+		)
 		defer cancel()
 		reply, err := s.ports.Importer.Import(ctx,
 			inbound.ImportRequest{RecordRequest: part, DryRun: dryRun, MayRead: x.Caller.May(access.Read)})

@@ -40,7 +40,7 @@ func (s *Server) postMetrics(x *response.Exchange, r *http.Request, _ map[string
 	if err != nil {
 		return err
 	}
-	ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeoutMax)
+	ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeout(len(req.Observations)))
 	defer cancel()
 	if req.Rule.IsMerge() {
 		return s.mergeMetrics(x, r.WithContext(ctx), req, many)

@@ -74,7 +74,7 @@ func (s *Server) importBody(x *response.Exchange, r *http.Request, p params.Para
 	if batch.Idempotency != nil {
 		batch.Idempotency.Digest = body.Digest()
 	}
-	ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeoutMax)
+	ctx, cancel := admission.Bounded(r, timeout, s.config.QueryTimeout+admission.RecordTimeout(len(batch.Observations)))
 	defer cancel()
 	reply, err := s.ports.Importer.Import(ctx,
 		inbound.ImportRequest{RecordRequest: batch.RecordRequest, DryRun: dryRun, MayRead: x.Caller.May(access.Read)})

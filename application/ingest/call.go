@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -10,10 +11,11 @@ import (
 // call drives one write. A single proposal or pause runs in the caller's goroutine. If there are several at once, each
 // gets its own goroutine, and the call waits for all of them.
 type call struct {
-	recorder *Recorder
-	write    *Write
-	running  int // number of goroutines
-	// contextEnded is set once the call has seen the end of its context.
+	recorder   *Recorder
+	write      *Write
+	running    int             // number of goroutines
+	retriesEnd <-chan struct{} // see run
+	// contextEnded is set once the call has seen the end of its context, or of its retries.
 	contextEnded bool
 	// inbox receives the results of goroutines, and effects for this write that events of other calls caused. It has
 	// space for one message of each task, so senders never block.
@@ -33,8 +35,9 @@ func newCall(r *Recorder) *call {
 	return c
 }
 
-// run drives the write until it is done.
-func (c *call) run(ctx context.Context) (inbound.RecordReply, error) {
+// run drives the write until it is done. Once retriesEnd is closed, at the latest with ctx, a failed proposal ends it.
+func (c *call) run(ctx context.Context, retriesEnd <-chan struct{}) (inbound.RecordReply, error) {
+	c.retriesEnd = retriesEnd
 	c.effects = c.effects[:0]
 	c.step(Event{Kind: Submitted, Write: c.write})
 	for !c.write.done {
@@ -145,7 +148,7 @@ func (c *call) grow(size int) {
 	}
 }
 
-// do calls another node or pauses, and returns the resulting event. It returns false if the context ended a pause.
+// do calls another node or pauses, and returns the resulting event. It returns false if there is no time to retry.
 func (c *call) do(ctx context.Context, e Effect) (Event, bool) {
 	if e.Kind.awaitsOutcome() {
 		ev := Event{Kind: Proposed, Task: e.Task, Err: errTooLate}
@@ -161,7 +164,7 @@ func (c *call) do(ctx context.Context, e Effect) (Event, bool) {
 	select {
 	case <-c.recorder.options.Timer.After(e.Wait):
 		return Event{Kind: TimerFired, Task: e.Task}, true
-	case <-ctx.Done():
+	case <-c.retriesEnd:
 		return Event{}, false
 	}
 }
@@ -190,6 +193,7 @@ func (c *call) take(m message) (Event, bool) {
 		return Event{}, false
 	}
 	c.running--
+	c.contextEnded = c.contextEnded || m.event.Kind == 0
 	return m.event, m.event.Kind != 0
 }
 
@@ -204,5 +208,5 @@ func (c *call) end(ctx context.Context) {
 			c.stepLocked(Event{Kind: Proposed, Task: m.effect.Task, Err: errTooLate})
 		}
 	}
-	c.stepLocked(Event{Kind: Interrupted, Write: c.write, Err: ctx.Err()})
+	c.stepLocked(Event{Kind: Interrupted, Write: c.write, Err: cmp.Or(ctx.Err(), context.DeadlineExceeded)})
 }

@@ -40,7 +40,7 @@ func (r *Recorder) Delete(ctx context.Context, d outbound.Deletion) (reply outbo
 	c := newCall(r)
 	c.write = NewDeletion(d, kind)
 	c.write.Owner = c
-	if _, err := c.run(ctx); err != nil {
+	if _, err := c.run(ctx, ctx.Done()); err != nil {
 		return reply, err
 	}
 	reply, existed := c.write.Deleted()

@@ -29,7 +29,8 @@ import (
 
 // Limits and defaults of a Recorder.
 const (
-	// TimeoutDefault is a write's deadline unless its context has an earlier one.
+	// TimeoutDefault is a write's deadline unless its context has an earlier one. Proposals that are still under way
+	// then get inbound.TransferTime more.
 	TimeoutDefault = 4 * time.Second
 	// WritesMaxDefault bounds the writes in flight.
 	WritesMaxDefault = 16_384
@@ -116,14 +117,16 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 		return inbound.RecordReply{}, err
 	}
 	defer r.leave()
-	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout+inbound.TransferTime(len(req.Observations)))
 	defer cancel()
+	retrying, stopRetrying := context.WithTimeout(ctx, r.options.Timeout)
+	defer stopRetrying()
 	if err := r.admit(ctx, req); err != nil {
 		return inbound.RecordReply{}, err
 	}
 	var keys KeyForm
 	if req.Idempotency != nil {
-		if keys, err = r.keys.now(ctx); err != nil {
+		if keys, err = r.keys.now(retrying); err != nil {
 			return inbound.RecordReply{}, err
 		}
 	}
@@ -141,7 +144,7 @@ func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbou
 	if r.options.Features.Enabled(cluster.LeaderNumbers) {
 		c.write.leaders = &r.leaders
 	}
-	reply, err := c.run(ctx)
+	reply, err := c.run(ctx, retrying.Done())
 	if err == nil {
 		c.write.learnNumbers(r.options.Series)
 	}

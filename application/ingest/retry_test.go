@@ -94,6 +94,8 @@ func TestDeadlines(t *testing.T) {
 	unknown := fault.Detail{Name: "unknown", Value: 3}
 	f("no leader for the session", 3, always(command.Register, false, outbound.ErrNotProposed), "no_leader", shards)
 	f("no leader for the write", 3, always(command.Write, false, outbound.ErrNotProposed), "no_leader", shards)
+	f("no leader for a large write", inbound.LargeWriteSamples,
+		always(command.Write, false, outbound.ErrNotProposed), "no_leader", shards)
 	f("in doubt", 3, always(command.Write, true, outbound.ErrAmbiguous), "write_timeout", shards, unknown)
 	f("session in doubt", 3, always(command.Register, true, outbound.ErrAmbiguous), "write_timeout", shards)
 	f("stuck", 3, func(ctx context.Context, _ shard.ID, data []byte, _ bool) error {
@@ -103,6 +105,22 @@ func TestDeadlines(t *testing.T) {
 		<-ctx.Done()
 		return outbound.ErrAmbiguous
 	}, "write_timeout", unknown)
+}
+
+func TestLargeWriteUnderWayGetsMoreTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, 1)
+		n.onPropose(func(ctx context.Context, _ shard.ID, data []byte, after bool) error {
+			if kindOf(data) == command.Write && !after {
+				time.Sleep(5 * time.Second) // virtual
+			}
+			return ctx.Err()
+		})
+		reply, err := n.recorder.Record(t.Context(), inbound.RecordRequest{Observations: observations(t, 20_000)})
+		if err != nil || reply.Stored != 20_000 {
+			t.Errorf("%d samples are stored, error %v", reply.Stored, err)
+		}
+	})
 }
 
 func TestQueueFullUntilTheDeadline(t *testing.T) {

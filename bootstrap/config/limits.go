@@ -28,6 +28,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/application/deletion"
 	"github.com/raftmetrics/raftmetrics/application/ingest"
+	"github.com/raftmetrics/raftmetrics/application/ingest/bulk"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/application/query/analysis"
 	"github.com/raftmetrics/raftmetrics/application/routing"
@@ -105,6 +106,8 @@ var writeLimits = []limit{
 		"unless SERIES_PER_SHARD_MAX is set", metric.SeriesPerShardMax, command.SeriesLimit.Fault()},
 	{"time for a body to arrive", admission.ReadTimeoutMax, admission.ErrReadTimeout},
 	{"time for a write after that", admission.RecordTimeoutMax, ingest.ErrTimeout},
+	{"further time for each 10,000 of its samples", inbound.TransferTime(10_000), ingest.ErrTimeout},
+	{"wait of such a large write for those before it", inbound.LargeWriteWaitMax, bulk.ErrOverloaded},
 	{"selectors of a deletion", inbound.DeletionSelectorsMax, errArgument},
 	{"metrics that such a selector matches", metric.ListingMax, deletion.ErrTooManyMetrics},
 	{"deletions that the archive's files do not reflect yet", ByteSize(archive.DeletionsBytesMax), archive.ErrBacklog},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -13,6 +14,20 @@ import (
 
 // IdempotencyKeyBytesMax bounds a client's Idempotency-Key, in bytes.
 const IdempotencyKeyBytesMax = 255
+
+// Limits of large writes.
+const (
+	// LargeWriteSamples is the size from which on a write is large.
+	LargeWriteSamples = 10_000
+	// LargeWriteWaitMax is how long a client's large write waits for those before it.
+	LargeWriteWaitMax = 8 * time.Second
+)
+
+// TransferTime is what a write of so many samples may take beyond the timeout of a small one, so that it can finish on
+// a narrow link.
+func TransferTime(samples int) time.Duration {
+	return time.Duration(samples/LargeWriteSamples) * time.Second
+}
 
 // Idempotency identifies a write that the client may retry.
 type Idempotency struct {

@@ -4,10 +4,20 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// RecordTimeoutMax is how long a write may take once its body is read.
+// RecordTimeoutMax is how long a small write may take once its body is read.
 const RecordTimeoutMax = 4 * time.Second
+
+// RecordTimeout returns how long a write of so many samples may take once its body is read.
+func RecordTimeout(samples int) time.Duration {
+	if samples < inbound.LargeWriteSamples {
+		return RecordTimeoutMax
+	}
+	return inbound.LargeWriteWaitMax + RecordTimeoutMax + inbound.TransferTime(samples)
+}
 
 // Bounded returns the request's context with a timeout of timeoutMax, or less if the client requested it.
 func Bounded(r *http.Request, requested, timeoutMax time.Duration) (context.Context, context.CancelFunc) {

@@ -77,7 +77,7 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	stored := 0
 	if len(req.Observations) > 0 {
-		ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeoutMax)
+		ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeout(len(req.Observations)))
 		defer cancel()
 		reply, err := a.ports.Recorder.Record(ctx, req)
 		if err != nil {

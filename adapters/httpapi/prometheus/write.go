@@ -122,7 +122,7 @@ func storable(r *http.Request) metric.Part { return inbound.PermissionOf(r.Conte
 // timeout.
 func (a *API) recordFor(r *http.Request) func(inbound.RecordRequest) (inbound.RecordReply, error) {
 	return func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-		ctx, cancel := admission.Bounded(r, 0, admission.RecordTimeoutMax)
+		ctx, cancel := admission.Bounded(r, 0, admission.RecordTimeout(len(req.Observations)))
 		defer cancel()
 		return a.ports.Recorder.Record(ctx, req)
 	}
