@@ -205,12 +205,14 @@ test-latency: # check the strict bounds on failover, and scrape beside a pair of
 		-run '^Test(Failures|Kills|RollingRestart|QuorumLoss|Levels)$$'
 	$(TEST) -count=1 -timeout 15m -v ./tests/cluster -pair -run '^TestScrapesWhileNodesFail$$'
 
-.PHONY: test-failover bench-links
+.PHONY: test-failover test-slow-links bench-links
 FAILOVER = $(TEST) -count=1 -timeout 30m -v ./tests/failover -binary $(CURDIR)/bin/raftmetrics -release $(CURDIR)/bin/released
 test-failover: build bin/released # count the requests that each failure of a node costs behind the load balancer; needs root and an idle machine
-	$(FAILOVER) -parallel 4
-bench-links: build bin/released # compare with the last release: bulk ingest over slow links, and an idle cluster; needs root
-	$(FAILOVER) -run '^Test(BulkIngestOverSlowLinks|IdleCost)$$' -compare 10m
+	$(FAILOVER) -parallel 4 -skip '^TestSlowLinks'
+test-slow-links: build # far nodes, bulk writes over narrow links, and a catch-up; needs root
+	$(FAILOVER) -run '^TestSlowLinks'
+bench-links: build bin/released # compare with the last release: writes over fast and slow links, and an idle cluster; needs root
+	$(FAILOVER) -run '^Test(BulkIngestOverSlowLinks|IdleCost|WritesBesideRelease)$$' -compare 10m
 
 bin/released: tests/cluster/release tests/build-release.sh
 	tests/build-release.sh $$(cat $<) $@

@@ -169,15 +169,27 @@ var bulkLines = sync.OnceValue(func() string {
 	return lines.String()
 })
 
+// nextBulk returns so many new samples, a multiple of bulkSamples.
+func (s *site) nextBulk(samples int) string {
+	var lines strings.Builder
+	for range samples / bulkSamples {
+		second := strconv.FormatInt(origin.Unix()+s.bulkWrites.Add(1), 10)
+		lines.WriteString(strings.ReplaceAll(bulkLines(), "@", second))
+	}
+	return lines.String()
+}
+
 // writeBulk writes bulkSamples new samples through the node.
 func (m *machine) writeBulk(ctx context.Context) error {
-	second := strconv.FormatInt(origin.Unix()+m.site.bulkWrites.Add(1), 10)
-	return post(ctx, m.client, "/write?precision=ms", strings.ReplaceAll(bulkLines(), "@", second), "text/plain")
+	return post(ctx, m.client, "/write?precision=ms", m.site.nextBulk(bulkSamples), "text/plain")
 }
 
 // fill writes so many samples through the node.
 func (m *machine) fill(samples int) {
 	for range samples / bulkSamples {
-		m.site.await(m.writeBulk)
+		body := m.site.nextBulk(bulkSamples)
+		m.site.await(func(ctx context.Context) error {
+			return post(ctx, m.client, "/write?precision=ms", body, "text/plain")
+		})
 	}
 }

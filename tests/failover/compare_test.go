@@ -27,18 +27,24 @@ const (
 	snapshotBytes  = "raftmetrics_snapshot_received_bytes_total"
 )
 
-// startPair starts a cluster of this version, and one of the release.
-func startPair(t *testing.T, environment ...string) (current, released *site) {
+// newPair builds a site for this version, and one for the release.
+func newPair(t *testing.T) (current, released *site) {
 	t.Helper()
 	needBinary(t)
 	if *compareFlag == 0 {
 		t.Skip("takes minutes; run it with -compare 10m and -release")
 	}
-	current = newSite(t, ethernetMTU, environment...)
-	released = newSite(t, ethernetMTU, environment...)
+	current = newSite(t, ethernetMTU)
+	released = newSite(t, ethernetMTU)
 	for _, m := range released.machines {
 		m.binary = *releaseFlag
 	}
+	return current, released
+}
+
+func startPair(t *testing.T) (current, released *site) {
+	t.Helper()
+	current, released = newPair(t)
 	current.start()
 	released.start()
 	return current, released

@@ -135,6 +135,8 @@ var faults = []row{
 	{name: "revert-all", weight: 0.6, needs: "machines", do: (*world).revertAll},
 	{name: "clone", weight: 0.5, needs: "cluster machines", do: (*world).cloneNode},
 	{name: "wrong-mtu", weight: 0.4, needs: "cluster proxies machines", do: (*world).setWrongMTU},
+	{name: "far-node", weight: 0.4, needs: "cluster proxies machines", do: onSlowLink(moveFarAway)},
+	{name: "narrow-link", weight: 0.4, needs: "cluster proxies machines", do: onSlowLink(narrowLink)},
 	{name: "block-outgoing", weight: 0.4, needs: "cluster proxies machines", do: onFirewall(blockOutgoing)},
 	{name: "block-incoming", weight: 0.4, needs: "cluster proxies machines", do: onFirewall(blockIncoming)},
 	{name: "block-link", weight: 0.3, needs: "cluster proxies machines", do: onFirewall(blockLink)},

@@ -35,8 +35,9 @@ type Network struct {
 		narrowed  map[link]bool
 		changed   chan struct{} // closed and replaced at each change of the links
 		pipes     map[*pipe]bool
-		received  map[string]int64 // bytes by node
-		rates     map[string]int   // bytes a second of each connection to a node; none: unlimited
+		received  map[string]int64         // bytes by node
+		rates     map[string]int           // bytes a second of each connection to a node; none: unlimited
+		delays    map[string]time.Duration // of what a node sends or receives
 		listeners []net.Listener
 	}
 }
@@ -65,6 +66,7 @@ func newNetwork(identify func(source, target net.Addr) string) *Network {
 	n.mu.blocked = map[link]bool{}
 	n.mu.narrowed = map[link]bool{}
 	n.mu.rates = map[string]int{}
+	n.mu.delays = map[string]time.Duration{}
 	return n
 }
 
@@ -141,6 +143,8 @@ func reset(conn net.Conn) {
 // pump copies one direction, holding bytes back while its link is frozen.
 func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 	defer p.close()
+	line := delayLine{to: to}
+	defer line.drain()
 	buffer := make([]byte, chunkBytesMax)
 	for {
 		count, err := from.Read(buffer)
@@ -151,8 +155,9 @@ func (n *Network) pump(p *pipe, l link, from io.Reader, to io.Writer) {
 			n.mu.Lock()
 			n.mu.received[l.to] += int64(count)
 			rate := n.mu.rates[l.to]
+			delay := max(n.mu.delays[l.from], n.mu.delays[l.to])
 			n.mu.Unlock()
-			if _, err := to.Write(buffer[:count]); err != nil {
+			if err := line.write(buffer[:count], delay); err != nil {
 				return
 			}
 			if rate > 0 {
@@ -227,6 +232,11 @@ func (n *Network) Throttle(to string, bytesPerSecond int) {
 	n.change(func() { n.mu.rates[to] = bytesPerSecond })
 }
 
+// Delay gives the connections between a node and all others a round trip.
+func (n *Network) Delay(name string, roundTrip time.Duration) {
+	n.change(func() { n.mu.delays[name] = roundTrip / 2 })
+}
+
 // Restore repairs all links. The bytes that frozen links held back are delivered.
 func (n *Network) Restore() {
 	n.change(func() {
@@ -235,6 +245,7 @@ func (n *Network) Restore() {
 		clear(n.mu.blocked)
 		clear(n.mu.narrowed)
 		clear(n.mu.rates)
+		clear(n.mu.delays)
 	})
 }
 
