@@ -7,11 +7,14 @@ package bulk
 import (
 	"cmp"
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -19,6 +22,10 @@ import (
 const (
 	// initialWindow is the window, in samples, until a write has shown how fast the cluster is.
 	initialWindow = 300_000
+	// windowMin is the largest write, which must be admitted in any case.
+	windowMin = metric.BatchSamplesMax
+	// forgetAfter is how long an idle queue keeps its window.
+	forgetAfter = 10 * time.Second
 	// targetLatency is the time in which a congested cluster should finish a window of samples.
 	targetLatency = 1500 * time.Millisecond
 	// congestedLatency is the latency of a write from which on the window shrinks. A lower one may be due to long round
@@ -40,9 +47,10 @@ type Queue struct {
 	mu    struct {
 		sync.Mutex
 		window    int
-		congested bool // the window has shrunk since the queue was last idle
-		underWay  int  // samples
-		finished  int  // samples, in total
+		congested bool          // the window has shrunk since it was last forgotten
+		lastEnd   time.Duration // of a write; monotonic
+		underWay  int           // samples
+		finished  int           // samples, in total
 		waiting   []*write
 	}
 }
@@ -65,7 +73,7 @@ func NewQueue(next inbound.Recorder, clock outbound.Clock, timer outbound.Timer)
 }
 
 // Record implements inbound.Recorder. The budget for request bodies bounds the writes that wait.
-func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (_ inbound.RecordReply, err error) {
 	if len(req.Observations) < inbound.LargeWriteSamples {
 		return q.next.Record(ctx, req)
 	}
@@ -78,19 +86,20 @@ func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (inbound.
 	if wasWaiting := q.withdraw(w); wasWaiting {
 		return inbound.RecordReply{}, cmp.Or[error](outbound.WaitError(ctx, ErrOverloaded), ErrOverloaded)
 	}
-	stored := false
-	defer func() { q.finish(w, stored) }()
-	reply, err := q.next.Record(ctx, req)
-	stored = err == nil
-	return reply, err
+	defer func() { q.finish(w, err) }()
+	return q.next.Record(ctx, req)
 }
 
 func (q *Queue) add(samples int) *write {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.mu.underWay == 0 && q.clock.Monotonic()-q.mu.lastEnd > forgetAfter {
+		q.mu.window = initialWindow
+		q.mu.congested = false
+	}
 	w := &write{samples: samples, admitted: make(chan struct{})}
 	q.mu.waiting = append(q.mu.waiting, w)
-	q.admitLocked()
+	q.admitUpTo(q.mu.window)
 	return w
 }
 
@@ -105,8 +114,9 @@ func (q *Queue) withdraw(w *write) (wasWaiting bool) {
 	return i >= 0
 }
 
-func (q *Queue) admitLocked() {
-	for len(q.mu.waiting) > 0 && q.mu.underWay < q.mu.window {
+// admitUpTo admits writes while fewer samples are under way. The caller holds the lock.
+func (q *Queue) admitUpTo(samples int) {
+	for len(q.mu.waiting) > 0 && q.mu.underWay < samples {
 		w := q.mu.waiting[0]
 		q.mu.waiting = slices.Delete(q.mu.waiting, 0, 1)
 		q.mu.underWay += w.samples
@@ -117,20 +127,22 @@ func (q *Queue) admitLocked() {
 }
 
 // finish adapts the window to the throughput during a write, and admits the next ones.
-func (q *Queue) finish(w *write, stored bool) {
+func (q *Queue) finish(w *write, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.underWay -= w.samples
+	q.mu.lastEnd = q.clock.Monotonic()
+	stored := err == nil
 	if stored {
 		q.mu.finished += w.samples
 	}
-	latency := max(q.clock.Monotonic()-w.began, time.Millisecond)
+	latency := max(q.mu.lastEnd-w.began, time.Millisecond)
 	perSecond := float64(q.mu.finished-w.finishedBefore) / latency.Seconds()
-	samplesIn := func(d time.Duration) int { return max(int(perSecond*d.Seconds()), 1) }
+	samplesIn := func(d time.Duration) int { return max(int(perSecond*d.Seconds()), windowMin) }
 	switch {
-	case q.mu.underWay == 0 && len(q.mu.waiting) == 0: // The next burst may meet other conditions.
-		q.mu.window = initialWindow
-		q.mu.congested = false
+	case errors.Is(err, outbound.ErrNotProposed):
+		// A shard has no leader, which is no overload. The others must learn that, or may not need the shard.
+		q.admitUpTo(math.MaxInt)
 	case latency >= congestedLatency:
 		q.mu.window = samplesIn(targetLatency)
 		q.mu.congested = true
@@ -139,5 +151,5 @@ func (q *Queue) finish(w *write, stored bool) {
 	case stored:
 		q.mu.window = max(q.mu.window, samplesIn(congestedLatency))
 	}
-	q.admitLocked()
+	q.admitUpTo(q.mu.window)
 }

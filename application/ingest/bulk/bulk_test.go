@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest/bulk"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -24,6 +25,7 @@ var (
 type link struct {
 	samplesPerSecond int
 	roundTrips       time.Duration
+	failure          error
 	stored           atomic.Int64
 
 	mu   sync.Mutex
@@ -38,7 +40,7 @@ func (l *link) Record(_ context.Context, req inbound.RecordRequest) (inbound.Rec
 	l.mu.Unlock()
 	time.Sleep(wait + l.roundTrips)
 	l.stored.Add(int64(len(req.Observations)))
-	return inbound.RecordReply{}, nil
+	return inbound.RecordReply{}, l.failure
 }
 
 func TestOverloadKeepsThroughputAndSmallWrites(t *testing.T) {
@@ -86,7 +88,7 @@ func TestOverloadKeepsThroughputAndSmallWrites(t *testing.T) {
 	}
 }
 
-// TestBurstIsNotRejected has bursts that would take less than 4 s without the queue.
+// TestBurstIsNotRejected has bursts that would take less than 4 s without the queue, and one without a quorum.
 func TestBurstIsNotRejected(t *testing.T) {
 	f := func(writes int, l *link) {
 		t.Helper()
@@ -95,7 +97,7 @@ func TestBurstIsNotRejected(t *testing.T) {
 			var running sync.WaitGroup
 			for range writes {
 				running.Go(func() {
-					if _, err := q.Record(t.Context(), large); err != nil {
+					if _, err := q.Record(t.Context(), large); !errors.Is(err, l.failure) {
 						t.Errorf("%d writes with round trips of %v: %v", writes, l.roundTrips, err)
 					}
 				})
@@ -103,8 +105,28 @@ func TestBurstIsNotRejected(t *testing.T) {
 			running.Wait()
 		})
 	}
+	f(30, &link{samplesPerSecond: 5_000_000, roundTrips: 4 * time.Second, failure: outbound.ErrNotProposed})
 	f(190, &link{samplesPerSecond: 5_000_000})
 	f(36, &link{samplesPerSecond: 1_000_000, roundTrips: 160 * time.Millisecond})
 	f(27, &link{samplesPerSecond: 1_000_000, roundTrips: 1200 * time.Millisecond})
 	f(19, &link{samplesPerSecond: 1_000_000, roundTrips: 2 * time.Second})
+}
+
+func TestStallDoesNotThrottleFarNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &link{samplesPerSecond: 1_000_000, roundTrips: 2 * time.Second, free: time.Now().Add(3 * time.Second)}
+		q := bulk.NewQueue(l, states.Clock{}, states.Clock{})
+		batch := inbound.RecordRequest{Observations: large.Observations[:inbound.LargeWriteSamples]}
+		var running sync.WaitGroup
+		for range 24 {
+			running.Go(func() {
+				for range 10 {
+					if _, err := q.Record(t.Context(), batch); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		running.Wait()
+	})
 }
