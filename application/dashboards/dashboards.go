@@ -109,9 +109,7 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 	keepsOmitted := d.Omitted == nil
 	unconditional := d.Revision == inbound.AnyRevision
 	for {
-		reading, release := context.WithCancel(ctx) // so that attempts do not add up in memory
-		current, err := s.Dashboard(reading, d.Name)
-		release()
+		current, err := s.readBeside(ctx, d)
 		if err != nil && fault.KindOf(err) != fault.NotFound {
 			return inbound.Dashboard{}, err
 		}
@@ -135,6 +133,25 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 			return stored, err
 		}
 	}
+}
+
+// readBeside returns the dashboard that a change replaces. The caller holds memory for the change, so only what the
+// stored one has beyond that is reserved; otherwise a large request would compete with itself.
+func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inbound.Dashboard, error) {
+	sizes, err := s.fencedSizes(ctx)
+	if err != nil {
+		return inbound.Dashboard{}, err
+	}
+	encoded, err := encode(change)
+	if err != nil {
+		return inbound.Dashboard{}, err
+	}
+	ctx, release := context.WithCancel(ctx)
+	defer release()
+	if err := s.reserve(ctx, max(0, sizes[change.Name]-len(encoded.Content))); err != nil {
+		return inbound.Dashboard{}, err
+	}
+	return s.read(change.Name)
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {

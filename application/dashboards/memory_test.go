@@ -65,3 +65,15 @@ func TestListingHoldsTheMemoryOfOneDashboard(t *testing.T) {
 		}
 	})
 }
+
+func TestReplacementDoesNotCompeteWithItself(t *testing.T) {
+	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+	expect := documents.EXPECT()
+	expect.Fence(gomock.Any())
+	expect.Sizes(kind).Return(map[string]int{team.Name: len(stored.Content)}, nil)
+	expect.Get(kind, team.Name).Return(stored, nil)
+	expect.Put(gomock.Any(), stored)
+	if _, err := dashboards.New(documents, &budget{limit: 0}).SetDashboard(t.Context(), team); err != nil {
+		t.Error(err)
+	}
+}
