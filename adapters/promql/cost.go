@@ -235,7 +235,8 @@ func patternStates(text string) (states int, err error) {
 		return 0, ErrQueryTooLong
 	}
 	lexer := parser.Lex(text)
-	pattern := false     // the next string is a pattern
+	var budget metric.PatternBudget
+	var previous parser.ItemType
 	var item parser.Item // it escapes, and as a loop variable would be allocated for each token
 	for {
 		lexer.NextItem(&item)
@@ -245,15 +246,18 @@ func patternStates(text string) (states int, err error) {
 		if item.Typ == parser.EOF || item.Typ == parser.ERROR {
 			return states, nil
 		}
-		if pattern && item.Typ == parser.STRING {
-			if unquoted, err := strutil.Unquote(item.Val); err == nil {
-				if err := metric.CheckPatternOperators("a label matcher", unquoted); err != nil {
-					return states, err
-				}
-				states += metric.PatternStates(unquoted)
+		if item.Typ == parser.STRING && previous != parser.EQL && previous != parser.NEQ {
+			pattern, _ := strutil.Unquote(item.Val) // also an argument, which may be the pattern of label_replace
+			if err := budget.Add("query", pattern); err != nil {
+				return states, err
+			}
+			if previous == parser.EQL_REGEX || previous == parser.NEQ_REGEX {
+				states += metric.PatternStates(pattern)
 			}
 		}
-		pattern = item.Typ == parser.EQL_REGEX || item.Typ == parser.NEQ_REGEX
+		if item.Typ != parser.COMMENT {
+			previous = item.Typ
+		}
 	}
 }
 

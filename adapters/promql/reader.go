@@ -150,6 +150,7 @@ var matchTypes = map[prompb.LabelMatcher_Type]labels.MatchType{
 func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection, error) {
 	selections, states := make([]Selection, len(queries)), 0
 	patternBytes := 0
+	var budget metric.PatternBudget
 	for i, q := range queries {
 		selections[i] = Selection{From: q.StartTimestampMs, To: q.EndTimestampMs}
 		for _, m := range q.Matchers {
@@ -159,7 +160,7 @@ func SelectionsOf(queries []*prompb.Query, external labels.Labels) ([]Selection,
 			case !known:
 				return nil, fault.Newf(fault.Invalid, "invalid_selector", "matcher type %d is unknown", m.Type)
 			case kind == labels.MatchRegexp, kind == labels.MatchNotRegexp:
-				if err := metric.CheckPatternOperators("label "+m.Name, text); err != nil {
+				if err := budget.Add("label "+m.Name, text); err != nil {
 					return nil, err
 				}
 				states += metric.PatternStates(text)

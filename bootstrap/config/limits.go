@@ -156,7 +156,7 @@ var queryLimits = []limit{
 	{"metrics of a query", httpapi.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
 	{"tag conditions of a query", metric.MatchersMax, errArgument},
-	{"dots, brackets and other operators of a pattern", metric.PatternOperatorsMax, errArgument},
+	{"operators in the patterns of a query; a Unicode class counts as many", metric.PatternOperatorsMax, errArgument},
 	{"all patterns of these conditions", ByteSize(metric.AllPatternsBytesMax), errArgument},
 	{"values of a condition", metric.MatcherValuesMax, errArgument},
 	{"a condition's pattern, bytes", metric.PatternBytesMax, errArgument},

@@ -23,7 +23,7 @@ func PreparePattern(field, pattern string) (string, error) {
 		return "", fault.Field(field, "is a pattern of "+strconv.Itoa(len(pattern))+" bytes",
 			"at most "+strconv.Itoa(PatternBytesMax))
 	}
-	if err := CheckPatternOperators(field, pattern); err != nil {
+	if err := new(PatternBudget).Add(field, pattern); err != nil {
 		return "", err
 	}
 	pattern = sortLists(pattern)
@@ -36,63 +36,6 @@ func PreparePattern(field, pattern string) (string, error) {
 			"at most "+strconv.Itoa(PatternStatesMax)+", besides values separated by |")
 	}
 	return pattern, nil
-}
-
-// exceedsAllPatternsBytes reports whether the long patterns of a selection are too much to compile. One that is too
-// long by itself has an error of its own.
-func exceedsAllPatternsBytes(list []Matcher) bool {
-	if len(list) < 2 {
-		return false
-	}
-	bytes := 0
-	for _, m := range list {
-		isPattern := (m.Op == MatchPattern || m.Op == MatchNotPattern) && len(m.Values) == 1
-		if !isPattern || !IsLongPattern(m.Values[0]) {
-			continue
-		}
-		if _, plain := plainValues(m.Values); !plain {
-			bytes += min(len(m.Values[0]), PatternBytesMax)
-		}
-	}
-	return bytes > AllPatternsBytesMax
-}
-
-// PatternOperatorsMax bounds the dots, brackets and other operators of a pattern. It fits the longest list of IP
-// addresses whose dots are not escaped.
-const PatternOperatorsMax = 3 * MatcherValuesMax
-
-// CheckPatternOperators rejects a long pattern that no list of values explains. It allocates nothing, whereas parsing
-// takes hundreds of bytes for each operator.
-func CheckPatternOperators(field, pattern string) error {
-	const (
-		inValueMax         = 4 * PatternStatesMax // some operators add no state
-		unicodeClassWeight = 50                   // \pL expands to hundreds of ranges
-	)
-	if !IsLongPattern(pattern) {
-		return nil
-	}
-	var bars, operators, beforeValue int
-	for i := 0; i < len(pattern); i++ {
-		switch c := pattern[i]; {
-		case c == '|':
-			bars++
-			beforeValue = operators
-		case c == '\\' && i+1 < len(pattern):
-			i++
-			if pattern[i] == 'p' || pattern[i] == 'P' {
-				operators += unicodeClassWeight
-			} else if !isLiteral(pattern[i]) {
-				operators++
-			}
-		case strings.IndexByte(operatorBytes, c) >= 0:
-			operators++
-		}
-		if bars > MatcherValuesMax || operators > PatternOperatorsMax || operators-beforeValue > inValueMax {
-			return fault.Field(field, "is a pattern with too many alternatives or operators",
-				"a shorter one, or at most "+strconv.Itoa(MatcherValuesMax)+" values separated by |")
-		}
-	}
-	return nil
 }
 
 var (

@@ -54,20 +54,34 @@ func TestSlowLongPatternsAreRejected(t *testing.T) {
 	}
 }
 
-func TestOnlyListsExplainManyOperators(t *testing.T) {
-	f := func(unit string, count int, want bool) {
+func TestPatternBudget(t *testing.T) {
+	f := func(patterns int, unit string, units int, want bool) {
 		t.Helper()
-		if err := metric.CheckPatternOperators("pattern", strings.Repeat(unit, count)); (err == nil) != want {
-			t.Errorf("%d times %s: %v, want accepted=%v", count, unit, err, want)
+		var budget metric.PatternBudget
+		var err error
+		for i := 0; i < patterns && err == nil; i++ {
+			err = budget.Add("pattern", strings.Repeat(unit, units))
+		}
+		if (err == nil) != want {
+			t.Errorf("%d patterns of %d times %s: %v, want accepted=%v", patterns, units, unit, err, want)
 		}
 	}
-	f("10.0.0.1|", 100_000, true)
-	f(`a\.b\.c\.d\.e\|f|`, 100_000, true)
-	f("(?:a)", 10_000, true)
-	f("|", 100_001, false)
-	f("....|", 100_000, false)
-	f(".", 50_000, false)
-	f(`\pL`, 5000, false)
+	f(1, "10.0.0.1|", 99_000, true)
+	f(3, `a\.b\.c\.d\.e\|f|`, 100_000, true)
+	f(1, "(?:a)", 10_000, true)
+	f(1, "(?i)shop-東京|", 10_000, true)
+	f(3000, "web-.*", 1, true)
+	f(64, `(?i)[а-яё\x{4e00}-\x{9fff}]+-\pL+`, 1, true)
+	f(10, `[\pL\pN]{1,255}`, 1, true)
+
+	f(1, "|", 100_001, false)
+	f(1, "....|", 100_000, false)
+	f(1, ".", 50_000, false)
+	f(63, `\pL`, 700, false)
+	f(63, `\pL{900}`, 1, false)
+	f(1, `(?i)[B-\x{1E942}]|`, 500, false)
+	f(1, "(?si:[]B-\U0001E942])", 500, false)
+	f(100_000, "a.", 1, false)
 }
 
 func TestPatternsAreBoundedTogether(t *testing.T) {

@@ -74,9 +74,8 @@ func NewSelection(list []Matcher) (Matchers, error) {
 		return Matchers{}, fault.Field("tags", "are matched by "+strconv.Itoa(len(list))+" conditions",
 			"at most "+strconv.Itoa(MatchersMax))
 	}
-	if exceedsAllPatternsBytes(list) {
-		return Matchers{}, fault.Field("tags", "are matched by too many long patterns",
-			"at most "+strconv.Itoa(AllPatternsBytesMax)+" bytes in total")
+	if err := checkPatternCosts(list); err != nil {
+		return Matchers{}, err
 	}
 	m := Matchers{}
 	for _, one := range list {
@@ -140,7 +139,7 @@ func compile(m Matcher) (compiled, error) {
 // plainValues returns the values of a pattern that is only a list of literals. An empty literal also matches unset
 // tags, which only a pattern can express.
 func plainValues(patterns []string) (values []string, ok bool) {
-	if len(patterns) != 1 || CheckPatternOperators("", patterns[0]) != nil {
+	if len(patterns) != 1 {
 		return nil, false
 	}
 	values, ok = alternatives(patterns[0])
@@ -165,8 +164,12 @@ func compilePattern(m Matcher) (compiled, error) {
 	return compiled{Matcher: m, pattern: pattern}, nil
 }
 
-// CheckPattern returns an error that names field if pattern has more than PatternStatesMax states.
+// CheckPattern returns an error that names field if pattern has more than PatternStatesMax states, or exceeds a
+// PatternBudget.
 func CheckPattern(field, pattern string) error {
+	if err := new(PatternBudget).Add(field, pattern); err != nil {
+		return err
+	}
 	if n := PatternStates(pattern); n > PatternStatesMax {
 		return fault.Field(field, "repeats so much that it has about "+strconv.Itoa(n)+" states",
 			"a pattern of at most "+strconv.Itoa(PatternStatesMax))

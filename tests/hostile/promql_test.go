@@ -31,6 +31,7 @@ func TestPromQLMemory(t *testing.T) {
 		"fewer steps":             "max_over_time(vector(1)[6h:1ms])",
 		"patterns":                "m{" + strings.Repeat(`host=~"`+repeated+`",`, 60) + "}",
 		"pattern of a function":   `label_replace(m,"a","$1","host","` + repeated + `")`,
+		"Unicode classes":         "m{" + strings.Repeat(`host=~"`+strings.Repeat(`\\pL`, 300)+`",`, 200) + "}",
 		"labels that double":      joined,
 		"a series for each value": `count_values("value",m)`,
 	} {

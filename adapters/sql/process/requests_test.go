@@ -26,7 +26,8 @@ func TestComputedArgumentsAreBounded(t *testing.T) {
 		"tag.host" := list_transform(range(99998), lambda i: md5(i::TEXT)) || ['a', 'b'])`, "count\n12\n")
 	f("FROM aggregate('cpu', group_by := repeat(',', 6000000))", "exceed 16 MiB")
 	f("FROM aggregate('cpu', group_by := repeat(',', 2000000))", "group_by: is 2000000 bytes long")
-	f(`FROM aggregate('cpu', "match.host" := repeat('a|', 2000000))`, "is a pattern of 4000000 bytes")
+	f(`FROM aggregate('cpu', "match.host" := repeat('a|', 2000000))`, "too many alternatives")
+	f(`FROM aggregate('cpu', "match.a" := repeat('\pL', 3300), "match.b" := repeat('\pL', 3300))`, "Unicode classes")
 	f("SELECT error(repeat('x', 3000000) || 'end')", "xxend")
 
 	var hosts []string
