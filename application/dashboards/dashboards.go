@@ -19,13 +19,14 @@ const kind = "dashboard"
 type Service struct {
 	documents outbound.Documents
 	memory    aggregate.MemoryBudget
+	decoding  chan struct{} // has a value during a read
 }
 
 var _ inbound.Dashboards = (*Service)(nil)
 
 // New returns a service that stores dashboards in documents, and charges memory with those that it reads.
 func New(documents outbound.Documents, memory aggregate.MemoryBudget) *Service {
-	return &Service{documents: documents, memory: memory}
+	return &Service{documents: documents, memory: memory, decoding: make(chan struct{}, 1)}
 }
 
 // EachDashboard implements inbound.Dashboards.
@@ -38,7 +39,7 @@ func (s *Service) EachDashboard(ctx context.Context, use func(inbound.Dashboard)
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		d, err := s.read(name)
+		d, err := s.read(ctx, name)
 		if fault.KindOf(err) == fault.NotFound { // removed meanwhile
 			continue
 		}
@@ -61,7 +62,7 @@ func (s *Service) Dashboard(ctx context.Context, name string) (inbound.Dashboard
 	if err := s.reserve(ctx, sizes[name]); err != nil {
 		return inbound.Dashboard{}, err
 	}
-	return s.read(name)
+	return s.read(ctx, name)
 }
 
 func (s *Service) fencedSizes(ctx context.Context) (map[string]int, error) {
@@ -81,7 +82,14 @@ func (s *Service) reserve(ctx context.Context, size int) error {
 	return nil
 }
 
-func (s *Service) read(name string) (inbound.Dashboard, error) {
+// read decodes one dashboard at a time. Decoding does not yield, so writes would queue behind all listings.
+func (s *Service) read(ctx context.Context, name string) (inbound.Dashboard, error) {
+	select {
+	case s.decoding <- struct{}{}:
+		defer func() { <-s.decoding }()
+	case <-ctx.Done():
+		return inbound.Dashboard{}, outbound.FaultOf(ctx.Err())
+	}
 	d, err := s.documents.Get(kind, name)
 	if err != nil {
 		return inbound.Dashboard{}, err
@@ -151,7 +159,7 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 	if err := s.reserve(ctx, max(0, sizes[change.Name]-len(encoded.Content))); err != nil {
 		return inbound.Dashboard{}, err
 	}
-	return s.read(change.Name)
+	return s.read(ctx, change.Name)
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
