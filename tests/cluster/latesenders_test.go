@@ -56,7 +56,8 @@ func TestLateSendersLoseNoPage(t *testing.T) {
 			s.push(30*time.Second, 100, "prompt")
 			s.push(20*time.Second, 0, "prompt")
 			s.Node("w2").Kill()
-			s.push(2*time.Minute, 0, "prompt", "late")
+			// The last release starts the two minutes again when it takes over, and so does a slow failover.
+			s.push(3*time.Minute, 0, "prompt", "late")
 			s.check(back, isMixed)
 		})
 	}

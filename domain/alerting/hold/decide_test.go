@@ -165,3 +165,14 @@ func TestOutagesInARowCountAsOne(t *testing.T) {
 		t.Errorf("after five minutes the outage is %v, want a new one", o)
 	}
 }
+
+func TestEarliestGapOfAllInputsCounts(t *testing.T) {
+	e := hold.Evidence{At: second(30), Streak: second(-310)}
+	for _, began := range []int{0, -20, 0} {
+		gaps := map[target.Identity]time.Time{{Job: "j", Instance: "a"}: second(began)}
+		e.Scraped = append(e.Scraped, hold.NewSources([]string{"j"}, []string{"a"}, gaps))
+	}
+	if held, _ := hold.Decide(make([]rule.Input, 3), nil, rule.Alerts{"a": {}}, e); len(held.Alerts) != 1 {
+		t.Error("a gap that began within five minutes of the first one holds nothing")
+	}
+}
