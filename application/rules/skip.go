@@ -44,7 +44,7 @@ func (gr *groupRunner) due(now time.Time) time.Time {
 					"backfill its recording rules, if it has any", next.Format(time.RFC3339)))
 		}
 		gr.skipped.count += int(first.Sub(next) / g.Interval)
-		gr.skipped.shownTo = now.Add(skipsShown)
+		gr.skipped.shownTo = wallTime(now).Add(skipsShown)
 		return first
 	}
 	return next
