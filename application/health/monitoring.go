@@ -40,7 +40,7 @@ func RulesBehind(groups []rule.GroupStatus) string {
 			missing, first(behind))
 	case len(gaps) > 0:
 		return fmt.Sprintf("%d evaluations of rules were skipped, since they were due for too long; "+
-			"backfill their results with %s", skipped, backfillsOf(gaps))
+			"this warning ends within an hour; backfill their results with %s", skipped, backfillsOf(gaps))
 	case skipped > 0:
 		return fmt.Sprintf(
 			"%d evaluations of rules were skipped, since they were due for too long; "+

@@ -3,9 +3,11 @@ package rules
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
@@ -41,36 +43,50 @@ func (gr *groupRunner) newSurvey(ctx context.Context, o hold.Outage) (survey, er
 	defer cancel()
 	g, h := &gr.plan.group, gr.holderAtDeadline(o)
 	s := survey{plan: gr.plan, outage: o, rules: make([]dependence, len(g.Rules))}
-	isPushed := map[string]bool{}
+	inputs := make([][]rule.Input, len(g.Rules))
 	for i := range g.Rules {
-		var inputs []rule.Input
 		_ = panics.Catch(func() error { // The rule's evaluation reports it.
-			inputs = h.inputs(&g.Rules[i])
+			inputs[i] = h.inputs(&g.Rules[i])
 			return nil
 		})
-		for _, in := range inputs {
-			key := fmt.Sprint(in.Metric, in.Names.List(), in.Tags.List(), in.Range, in.Offset)
-			if _, known := isPushed[key]; !known {
-				state, err := h.clientsOf(ctx, in)
-				if err != nil {
-					return survey{}, err
-				}
-				isPushed[key] = state != noClients
-				if isPushed[key] {
-					s.pushed = append(s.pushed, in)
-				}
-				if state == clientsAway {
-					s.awaited = append(s.awaited, in)
-				}
+	}
+	states := map[string]clientState{}
+	for _, in := range slices.Concat(inputs...) {
+		if _, known := states[keyOf(in)]; known {
+			continue
+		}
+		state, err := h.clientsOf(ctx, in)
+		if err != nil {
+			return survey{}, err
+		}
+		states[keyOf(in)] = state
+		if state >= clientsBack {
+			s.pushed = append(s.pushed, in)
+		}
+		if state == clientsAway {
+			s.awaited = append(s.awaited, in)
+		}
+	}
+	for i := range inputs {
+		for _, in := range inputs[i] {
+			state := states[keyOf(in)]
+			if state == noSeries && len(s.pushed) > 0 { // A backlog may bring its first series, as of a rare error.
+				state = h.clientsOfMetric(ctx, in)
+				states[keyOf(in)] = state
 			}
-			if IsBookkeeping(in.Metric) || (isPushed[key] && in.Delay > 0) {
+			if IsBookkeeping(in.Metric) || (state >= clientsBack && in.Delay > 0) {
 				s.rules[i] = readsPostponed
-			} else if isPushed[key] {
+			} else if state >= clientsBack {
 				s.rules[i] = max(s.rules[i], readsPushed)
 			}
 		}
 	}
 	return s, nil
+}
+
+// keyOf is equal for inputs that read the same samples.
+func keyOf(in rule.Input) string {
+	return fmt.Sprint(in.Metric, in.Names.List(), in.Tags.List(), in.Range, in.Offset)
 }
 
 // poll removes inputs from those that are awaited, up to the first one that still lacks samples.
@@ -96,7 +112,8 @@ func (gr *groupRunner) holderAtDeadline(o hold.Outage) *holder {
 type clientState uint8
 
 const (
-	noClients clientState = iota
+	noSeries  clientState = iota
+	noClients             // its series are scraped or recorded
 	clientsBack
 	clientsAway
 )
@@ -109,8 +126,20 @@ func (h *holder) clientsOf(ctx context.Context, in rule.Input) (clientState, err
 		return noClients, err
 	case class != classFinal, pushed.IsAwaited(): // The next poll tries again.
 		return clientsAway, nil
-	case pushed.IsEmpty(): // also after a permanent error, which the evaluation reports
+	case !pushed.IsEmpty():
+		return clientsBack, nil
+	case pushed.HasScraped, h.registry.OutputMetrics()[in.Metric.String()]:
 		return noClients, nil
 	}
-	return clientsBack, nil
+	return noSeries, nil // also after a permanent error, which the evaluation reports
+}
+
+// clientsOfMetric judges an input without series by the others of its metric. Unless they are all scraped, it may have
+// clients, but none to wait for.
+func (h *holder) clientsOfMetric(ctx context.Context, in rule.Input) clientState {
+	in.Tags = metric.Matchers{}
+	if state, err := h.clientsOf(ctx, in); err == nil && state == noClients {
+		return noClients
+	}
+	return clientsBack
 }

@@ -53,6 +53,7 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 	t.Helper()
 	g := rule.Group{File: "f", Name: "g", Interval: 30 * time.Second, Rules: []rule.Rule{
 		{Alert: "Silent", Expression: `present_over_time(heat[5m]) unless present_over_time(heat[45s])`},
+		{Alert: "Failed", Expression: `sum(count_over_time(failures[30s])) > 0`},
 		{Alert: "Average", Expression: `avg(heat) > 50`},
 		{Alert: "Hot", Expression: `heat{host="first"} > 50`},
 		{Alert: "Few", Expression: fmt.Sprint(`(hosts or vector(0)) < `, *hostsFlag-1)},
@@ -72,6 +73,9 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 	fleet.Hosts[2].Backoff = 90 * time.Second
 	s.queue = fleet.Samples(end)
 	s.valuesOf = func(sample senders.Sample) map[string]float64 {
+		if sample.Host == fleet.Hosts[2] && sample.At.After(until) && sample.At.Sub(until) <= 10*time.Second {
+			return map[string]float64{"heat": 100, "failures": 1}
+		}
 		if sample.At.After(until) && sample.At.Sub(until) <= 40*time.Second {
 			return map[string]float64{"heat": 100}
 		}
@@ -93,7 +97,7 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 	}
 	clear(s.mu.resolved)
 	s.wantPages(map[string]time.Time{
-		"Silent dies": caughtUp, "Average": caughtUp, "Hot first": until.Add(50 * time.Second),
+		"Silent dies": caughtUp, "Average": caughtUp, "Failed": caughtUp, "Hot first": until.Add(50 * time.Second),
 	}, until)
 	for at := other.Next(from); at.Before(end); at = other.Next(at) {
 		if got := s.valueAt("sum(hosts)", at); got != float64(*hostsFlag-1) {
@@ -108,7 +112,7 @@ func TestScrapedAlertsDoNotWait(t *testing.T) {
 	run := func(more ...rule.Rule) (firings map[string][]period) {
 		synctest.Test(t, func(t *testing.T) {
 			g := rule.Group{File: "f", Name: "g", Interval: 15 * time.Second, Rules: append([]rule.Rule{
-				{Record: "job:age", Expression: `max(age)`},
+				{Record: "job:age", Expression: `max(age or age{job="none"})`},
 				{Alert: "WasPending", Expression: `age > -160`, For: 100 * time.Second},
 				{Alert: "Resolves", Expression: `age < 50`},
 				{Alert: "Brief", Expression: `age > 40 < 70`},

@@ -37,7 +37,7 @@ func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
 	isMonotonic := promql.IsMonotonic(expression)
 	for i := range inputs {
 		inputs[i].Monotonic = isMonotonic
-		inputs[i].DetectsAbsence = inputs[i].DetectsAbsence || checksAge
+		inputs[i].DetectsAbsence = inputs[i].InAbsent || checksAge
 	}
 	return inputs
 }
@@ -57,7 +57,7 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 			}
 			in.Range, in.Offset, inSubquery = in.Range+n.Range, in.Offset+n.OriginalOffset, true
 		case *parser.Call:
-			in.DetectsAbsence = in.DetectsAbsence || n.Func.Name == "absent" || n.Func.Name == "absent_over_time"
+			in.InAbsent = in.InAbsent || n.Func.Name == "absent" || n.Func.Name == "absent_over_time"
 		case *parser.MatrixSelector:
 			in.Range += n.Range
 			call, isCall := path[max(i-1, 0)].(*parser.Call)

@@ -38,6 +38,8 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 		e.Streak = e.At
 	}
 	detectsAbsence := slices.ContainsFunc(inputs, func(in rule.Input) bool { return in.DetectsAbsence })
+	// An alert on absent() that has ended shows only that a client is back, perhaps with other labels.
+	isAbsent := !slices.ContainsFunc(inputs, func(in rule.Input) bool { return !in.InAbsent })
 	isMonotonic := !slices.ContainsFunc(inputs, func(in rule.Input) bool {
 		return !in.Monotonic || (e.IsEarly && in.Range == 0) // The latest value may be from before the outage.
 	})
@@ -50,7 +52,7 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 		}
 		presence := e.Pushed.presenceOf(a.Labels)
 		switch {
-		case hasGap && began.Sub(e.Streak) <= chainMax, e.isOwed(a):
+		case hasGap && began.Sub(e.Streak) <= chainMax, e.isOwed(a) && !isAbsent:
 			held.Alerts[key] = a
 		case presence == present, presence == resumed && isFound:
 		case isFound && !isPending && isMonotonic: // It is true already, whatever is missing.
@@ -67,11 +69,7 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 // learned of it yet.
 func (e Evidence) isOwed(a rule.Alert) bool {
 	firedLate := a.FiredAt.After(e.Outage.From) && !a.FiredAt.After(e.LateAt)
-	sentAt := e.LateAt
-	if e.IsEarly {
-		sentAt = a.FiredAt
-	}
-	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(sentAt.Add(LateFiring))
+	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(e.LateAt.Add(LateFiring))
 }
 
 // gapOf returns since when evaluations see the earliest scrape gap on which an alert depends.

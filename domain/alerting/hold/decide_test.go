@@ -98,6 +98,9 @@ func TestPushedSeriesHoldAlerts(t *testing.T) {
 	f("a term of a total is away", "held", starts, plain, series(t, "c", [2]int{-300, 30}), series(t, "b", before))
 	f("ended before", "free", starts, plain, series(t, "a", [2]int{-300, -200}))
 	f("scraped", "free", starts, plain, scraped)
+	unlabelled := series(t, "b", before)
+	unlabelled.Tags = metric.Tags{}
+	f("scraped, and also pushed without an instance", "free", starts, plain, scraped, unlabelled)
 	f("no backlog", "free", starts, plain, resumed)
 	f("no backlog, resolving", "held", resolves, plain, resumed)
 	f("a rare event", "held", starts, plain, rare)
@@ -111,6 +114,8 @@ func TestPushedSeriesHoldAlerts(t *testing.T) {
 	w.IsFinal = true
 	f("dead", "free", starts, plain, away)
 	f("a rare event after the wait", "free", starts, plain, rare)
+	rare.Continues = true
+	f("a rare event was lost", "held", starts, plain, rare)
 	f("samples were lost", "held", starts, plain, returnsLater)
 	f("samples were lost, monotonic", "free", starts, instant, returnsLater)
 	w.Lag = time.Minute
@@ -150,8 +155,10 @@ func TestLateAlertsLastUntilTheyAreRouted(t *testing.T) {
 	f("ended in the outage", "free", hold.Evidence{At: second(-5), Outage: outage, LateAt: late})
 	f("fired before it", "free", hold.Evidence{At: second(30), Outage: hold.Outage{From: second(-10)}, LateAt: late})
 	f("fired on time", "free", hold.Evidence{At: second(30), Outage: outage, LateAt: second(-11)})
-	f("sent early", "held", hold.Evidence{At: second(30), Outage: outage, LateAt: second(30), IsEarly: true})
-	f("sent a minute ago", "free", hold.Evidence{At: second(51), Outage: outage, LateAt: second(51), IsEarly: true})
+	e := hold.Evidence{At: second(30), Outage: outage, LateAt: late}
+	if got, _ := decide(resolves, rule.Input{InAbsent: true}, e); got != "free" {
+		t.Errorf("an absence that has ended is %s", got)
+	}
 }
 
 func TestOutagesInARowCountAsOne(t *testing.T) {

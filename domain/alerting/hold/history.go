@@ -112,14 +112,14 @@ type Window struct {
 	Lag time.Duration
 }
 
-// Lacks reports whether a frequent series has no sample since the outage up to the end of the window.
-func (w Window) Lacks(s *History) bool { return s.presenceIn(w.Range, w.End, w.Outage) == away }
+// Lacks reports whether a series has no sample since the outage up to the end of the window.
+func (w Window) Lacks(s *History) bool { return s.presenceIn(w.Range, w.End, w.Outage) >= quiet }
 
 func (w Window) presenceOf(s *History) presence {
 	p := s.presenceIn(w.Range, w.End, w.Outage)
 	switch {
 	case !w.IsFinal:
-	case p == quiet, p == away && !s.Continues: // Its silence is a fact now.
+	case p >= quiet && !s.Continues: // Its silence is a fact now.
 		return present
 	case w.End.Sub(s.resumedAt) < w.Lag:
 		return away

@@ -11,6 +11,8 @@ import (
 type Pushed struct {
 	tags    map[metric.Tag]bool // of all series that the rule reads
 	metrics []pushedMetric
+	// HasScraped is set if the inputs also select series of targets.
+	HasScraped bool
 }
 
 // pushedMetric has the series of one metric and selector.
@@ -47,9 +49,13 @@ type seriesPresence struct {
 
 // Add adds the series of one metric that an input selects.
 func (p *Pushed) Add(w Window, series []*History) {
-	var list []seriesPresence
+	var list, scraped []seriesPresence
 	for _, s := range series {
 		p.addTags(s.Tags)
+		if s.IsScraped {
+			p.HasScraped = true
+			scraped = append(scraped, seriesPresence{tags: s.Tags})
+		}
 		if s.IsScraped || s.hasEnded(w.Start) {
 			continue
 		}
@@ -57,7 +63,9 @@ func (p *Pushed) Add(w Window, series []*History) {
 		isBack := state < quiet && (s.isFrequent() || s.last.After(w.Outage.Until))
 		list = append(list, seriesPresence{tags: s.Tags, presence: state, isBack: isBack})
 	}
-	p.addMetric(list)
+	if len(list) > 0 { // The labels of a scraped series then exclude the pushed ones.
+		p.addMetric(append(list, scraped...))
+	}
 }
 
 // IsEmpty reports whether no client pushes any of the series.
@@ -78,9 +86,6 @@ func (p *Pushed) addTags(tags metric.Tags) {
 }
 
 func (p *Pushed) addMetric(list []seriesPresence) {
-	if len(list) == 0 {
-		return
-	}
 	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
 	m := pushedMetric{keys: map[string]bool{}, missing: seriesIndex{}, back: seriesIndex{}}
 	for _, s := range list {

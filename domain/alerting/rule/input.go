@@ -31,6 +31,7 @@ type Input struct {
 	SpansGaps bool
 	// DetectsAbsence is set below absent and absent_over_time, and in a rule that compares with time().
 	DetectsAbsence bool
+	InAbsent       bool // only the former
 	// Monotonic is set if missing samples cannot be the reason that the rule selects a series, as in sum(x) > 1.
 	Monotonic bool
 }
@@ -42,6 +43,7 @@ func (in Input) Through(inner Input, interval time.Duration) Input {
 	inner.Offset += in.Offset
 	inner.Delay += in.Delay + interval
 	inner.DetectsAbsence = inner.DetectsAbsence || in.DetectsAbsence
+	inner.InAbsent = in.InAbsent
 	inner.SpansGaps = inner.SpansGaps && in.Range == 0
 	inner.Monotonic = false
 	return inner
