@@ -139,16 +139,22 @@ func TestOpenEndIsWarnedOf(t *testing.T) {
 	f("a stopped pump", uptime, stopped, true)
 	f("its missing hours", open(1, "time_avg"), stopped, true)
 	f("one that has just stopped", uptime, hourly(t, "a", 1, 1, 9, 0, 11, 1, 23.5, 0), true)
+	f("one on a timer", uptime, hourly(t, "a", -23, 1, -11, 0, 1, 1, 13, 0), true)
 	f("no sample in the range", uptime, hourly(t, "a", -76, 1), true)
 	f("a regular sender that is overdue", energy, ticking(t, "a", -now, now/2, 600), true)
 
 	f("the same integral", energy, stopped, false)
 	f("the same average", uptime, hourly(t, "a", -76, 1, 6, 1), false)
 	f("a stale marker", uptime, hourly(t, "a", -76, 1, 6, 0, 7, metric.StaleMarker), false)
-	f("a late batch", energy, ticking(t, "a", now-600, now-110, 1), false)
-	for _, interval := range []int64{300, 3600, now} {
+	f("a late batch", energy, ticking(t, "a", now-600, now-310, 1), false)
+	for _, interval := range []int64{600, 3600} {
 		f("a regular sender", energy, ticking(t, "a", -5*now, now-interval-60, interval), false)
 	}
+	sampled := energy
+	sampled.HoldLimit = 48 * hour
+	f("a daily sender", sampled, ticking(t, "a", -5*now, now/2, now), false)
+	f("one that has missed a sample", sampled, hourly(t, "a", 22.75, 1, 23, 2, 23.5, 3, 23.75, 4), false)
+	f("a heater that reports on change", sampled, hourly(t, "a", 1, 0, 9, 2000), true)
 	expired, relative := uptime, uptime
 	expired.HoldLimit, relative.EndsNow = hour, true
 	f("a value that has expired", expired, stopped, false)

@@ -14,15 +14,17 @@ const warningOpenEnd = "the range has no end, so it stops at the last sample, an
 	"in which a value still holds; to count that time, add to=now, or until := 'now' in SQL"
 
 const (
-	// deliveryMax is how long the newest samples of any sender may be under way.
-	deliveryMax = metric.Timestamp(2 * time.Minute / time.Microsecond)
+	// deliveryMax is how long the newest samples of any sender may be under way: a batch every five minutes.
+	deliveryMax = metric.Timestamp(6 * time.Minute / time.Microsecond)
+	// frequentReachMax covers the reach of hourly series.
+	frequentReachMax = metric.Timestamp(2 * time.Hour / time.Microsecond)
 	// noticeableShare is the least difference that gets warningOpenEnd: the third nine of an uptime.
 	noticeableShare = 0.001
 )
 
 // cut is what a range that ends with the samples omits of a group's values that still hold now.
 type cut struct {
-	group   Group
+	counted *Timeline
 	length  metric.Timestamp
 	omitted integrals
 }
@@ -34,7 +36,7 @@ func (q Query) cutsOf(groups []Group, samples metric.Interval) (cuts []cut) {
 		return nil
 	}
 	for _, g := range groups {
-		c := cut{group: g, length: now - max(samples.Last(), q.span.From())}
+		c := cut{counted: g.Timeline, length: now - max(samples.Last(), q.span.From())}
 		for _, tail := range g.Timeline.Tails {
 			if tail.Reach == now && q.where.Passes(tail.Value) {
 				c.omitted.area += float64(tail.Value * float64(c.length))
@@ -53,7 +55,7 @@ func (c *cut) isNoticeable(req *Request) bool {
 	if w := req.Query.window; !w.IsZero() {
 		return float64(c.length) > noticeableShare*float64(w.Width())
 	}
-	reader := readerOf(c.group.Timeline)
+	reader := readerOf(c.counted)
 	counted := reader.read(metric.TimestampMin, 0)
 	whole := integrals{area: counted.area + c.omitted.area, micros: counted.micros + c.omitted.micros}
 	return slices.ContainsFunc(req.Aggregations, func(fn Aggregation) bool {
@@ -66,34 +68,31 @@ func (c *cut) isNoticeable(req *Request) bool {
 	})
 }
 
-// warnOfCuts warns if a cut changes the result of a group, unless that merely waits for its next sample.
+// warnOfCuts warns if a cut changes the result of a group, unless the senders are merely between two samples.
 func (c *computation) warnOfCuts(cuts []cut) {
-	var changed [][]string
-	for i := range cuts {
-		if cuts[i].isNoticeable(&c.request) {
-			changed = append(changed, cuts[i].group.Tags)
-		}
-	}
-	if len(changed) > 0 && !c.areReporting(changed) {
+	if slices.ContainsFunc(cuts, func(one cut) bool { return one.isNoticeable(&c.request) }) && !c.isReporting() {
 		c.warn(warningOpenEnd)
 	}
 }
 
-// areReporting reports whether each group has a series that is sampled at regular intervals, at least daily, and is not
-// overdue. The tails of a rate show that. Their round decides only on a warning, so it cannot fail the request.
-func (c *computation) areReporting(groups [][]string) bool {
+// isReporting reports whether a selected series is sampled, and not overdue. The tails of a rate show that. Their round
+// decides only on a warning, so it cannot fail the request.
+func (c *computation) isReporting() bool {
 	now := c.request.Now
-	q := c.request.Query.WithoutWindows(rateDetails).OfGroups(groups).Within(calendar.Between(now, now))
-	q.where = Where{}
+	q := c.request.Query.WithoutWindows(rateDetails).Within(calendar.Between(now, now))
+	q.where, q.groupBy, q.listed = Where{}, nil, nil
 	q.hold = Hold{Now: now, Lookback: HoldAfterLast.Microseconds() + int64(deliveryMax)}
 	c.Settle(0)
 	t, err := c.Read(q)
-	if err != nil {
+	if err != nil || len(t.Groups) == 0 {
 		return false
 	}
-	isRegular := func(tail Tail) bool { return tail.Grace > 0 && tail.isAlive(now) }
-	return !slices.ContainsFunc(groups, func(tags []string) bool {
-		g, found := findGroup(t.Groups, tags)
-		return !found || !slices.ContainsFunc(g.Timeline.Tails, isRegular)
+	return slices.ContainsFunc(t.Groups[0].Timeline.Tails, func(tail Tail) bool {
+		isRegular := tail.Grace > 0
+		isFrequent := tail.Reach-tail.At <= frequentReachMax
+		if c.request.HoldLimit == HoldForever { // It is meant for states, which a timer changes regularly too.
+			return tail.isAlive(now) && isRegular && isFrequent
+		}
+		return tail.isAlive(now) && (isRegular || isFrequent)
 	})
 }

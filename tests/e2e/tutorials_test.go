@@ -46,6 +46,7 @@ func typeSenders(t *testing.T) {
 	for language, command := range tool.Senders(t) {
 		t.Run(language, func(t *testing.T) {
 			page := readPage(t, "docs/tutorials/send-from-your-program.md")
+			page += "```console\n$ sed s/1002/null/ orders.json | python3 send.py || echo failed\n…number…\nfailed\n```\n"
 			page = substitute(t, page, "python3 send.py", "'"+strings.Join(command, "' '")+"'")
 			m := newMachine(t)
 			start(t, t.TempDir(), "PORT="+m.port)

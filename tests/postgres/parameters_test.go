@@ -120,7 +120,6 @@ func parameterCases(t *testing.T) []parameterCase {
 }
 
 func TestNoParameterIsMisread(t *testing.T) {
-	t.Parallel()
 	s, cases := startShop(t), parameterCases(t)
 	var texts []string
 	for _, c := range cases {
@@ -216,6 +215,7 @@ func TestParametersOverHTTP(t *testing.T) {
 	f(count+"customer = ANY($1)", "2", "{acme,test}")
 	f(count+"customer <> ALL($1)", "2", []string{"acme"})
 	f(count+"customer IN $1", "2", []string{"acme", "test"})
+	f(count+"customer IN $1", "1", "{acme-2,test}")
 	f(count+"value = ANY($1)", "1", []any{3, 20.4})
 	f(count+"$1 IS NULL OR customer = $1", "3", nil)
 	f(count+"time >= $1", "2", "2025-03-02T13:00:00+01:00")

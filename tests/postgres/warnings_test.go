@@ -35,7 +35,9 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	for _, wrong := range []string{
 		"strftime(time, '%Y-%m')", "time::date", "extract(month FROM time)", "date_trunc('month', window_end)",
 		"month(min(time))", "left(time::text, 7)", "day(local_time(time, 'America/New_York'))", "time >= '2025-03-01'",
-		"time BETWEEN DATE '2025-02-01' AND now()",
+		"time BETWEEN DATE '2025-02-01' AND now()", "time >= TIMESTAMP '2025-03-01 00:00:00'",
+		"time >= date_trunc('month', now())", "time IN ('2025-03-01', '2025-04-01')", "time::text LIKE '2025-03%'",
+		"local_start >= now() - INTERVAL '3 hours'",
 	} {
 		f("SELECT "+wrong+months, warned)
 	}
@@ -45,17 +47,18 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	onPort("SELECT date_trunc('month', time, 'Europe/Rome') = time"+months, "true")
 	for right, want := range map[string]string{
 		"local_start": "2025-03-01T00:00:00 local",
-		"strftime(local_start, '%Y-%m') AS local_start": "2025-03",
-		"local_start AT TIME ZONE 'Europe/Rome' = time": "true",
-		"local_start >= '2025-03-01'":                   "true",
-		"month(local_time(time, 'Europe/Rome'))":        "3",
-		"month(window_end AT TIME ZONE 'Europe/Rome')":  "4",
-		"month(first(local_start ORDER BY time))":       "3",
-		"extract(epoch FROM time) - epoch(time)":        "0",
-		"epoch(window_end - time) / 3600":               "743",
-		"time >= '2025-03-01T00:00:00+01:00'":           "true",
-		"(SELECT max(day(time)) FROM cents)":            "3",
-		"*":                                             "2025-02-28T23:00:00 UTC,2025-03-31T22:00:00 UTC,123,false",
+		"strftime(local_start, '%Y-%m') AS local_start":                   "2025-03",
+		"local_start AT TIME ZONE 'Europe/Rome' = time":                   "true",
+		"time < now() AND local_start < local_time(now(), 'Europe/Rome')": "true",
+		"local_start >= '2025-03-01'":                                     "true",
+		"month(local_time(time, 'Europe/Rome'))":                          "3",
+		"month(window_end AT TIME ZONE 'Europe/Rome')":                    "4",
+		"month(first(local_start ORDER BY time))":                         "3",
+		"extract(epoch FROM time) - epoch(time)":                          "0",
+		"epoch(window_end - time) / 3600":                                 "743",
+		"time >= '2025-03-01T00:00:00+01:00'":                             "true",
+		"(SELECT max(day(time)) FROM cents)":                              "3",
+		"*":                                                               "2025-02-28T23:00:00 UTC,2025-03-31T22:00:00 UTC,123,false",
 	} {
 		f("SELECT "+right+months, want)
 	}

@@ -9,13 +9,19 @@ import (
 // bindArrays gives the array parameters of a statement in DuckDB's dialect the meaning that they have in PostgreSQL's.
 // It returns the tree of the statement to run, and sets its SQL.
 func (r *run) bindArrays(parsed node, start wire.Start) (node, error) {
-	for _, n := range parsed.find(func(n node) bool { return castsTo(n, "LIST") || takesArray[n.text(keyFunctionName)] }) {
-		n.each(func(operand node) {
-			if isParameter(operand) {
-				operand[arrayOperand] = true
-			}
-		})
+	mark := func(operand node) {
+		if isParameter(operand) {
+			operand[arrayOperand] = true
+		}
 	}
+	parsed.walk(func(n node) {
+		switch name := n.text(keyFunctionName); {
+		case castsTo(n, "LIST"), takesArray[name]:
+			n.each(mark)
+		case name == "contains": // as IN $1 is parsed, which would search a string for a part
+			mark(n.item(keyChildren, 0))
+		}
+	})
 	t := &translation{run: r, start: start}
 	if err := r.rewriteEach(parsed, t.replacementOfArray); err != nil {
 		return nil, err

@@ -10,15 +10,19 @@ import (
 const warningWindowZone = "the windows of aggregate() follow %s, but the statement takes their date or hour in " +
 	"another zone, which can give the day or month before; use the column local_start, or local_time(window_end, '%[1]s')"
 
-// calendarFunctions depend on the zone in which they get a time. The last ones cut its text.
+const warningLocalStart = "local_start is compared with an instant, such as now(), and so is off by its UTC offset; " +
+	"compare the column time with instants, and local_start with dates"
+
+// calendarFunctions depend on the zone in which they get a time. The last ones examine its text.
 var calendarFunctions = setOf(`year isoyear quarter month monthname week weekofyear yearweek day dayofmonth dayofweek
 	dayofyear dayname weekday isodow last_day hour strftime date_part datepart date_trunc datetrunc time_bucket
-	left substr substring array_slice`)
+	left substr substring array_slice starts_with ~~ like_escape`)
 
 // zonelessUnit matches the first arguments of date_part and date_trunc that name no part of a calendar.
 var zonelessUnit = regexp.MustCompile(`(?i)^(epoch|(minute|(milli|micro)?second)s?)$`)
 
-var plainDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+// midnight matches a date, or its first instant without an offset.
+var midnight = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]00:00[:.0]*)?$`)
 
 // warnOfWindowZones warns if a statement names the zone of its windows, and then labels or selects them in another.
 func (r *run) warnOfWindowZones(parsed node) {
@@ -36,9 +40,7 @@ func (r *run) warnOfWindowZones(parsed node) {
 	plan.walk(func(op node) {
 		if zone := zoneArgument(op); zone != "" && !checked[zone] {
 			checked[zone] = true
-			if r.misreadsWindows(plan, zone) {
-				r.warn(fmt.Sprintf(warningWindowZone, zone))
-			}
+			r.checkWindows(plan, zone)
 		}
 	})
 }
@@ -56,8 +58,8 @@ func zoneArgument(op node) string {
 	return ""
 }
 
-// misreadsWindows reports whether a plan takes a calendar part of the windows of one zone in another.
-func (r *run) misreadsWindows(plan node, zone string) bool {
+// checkWindows is warnOfWindowZones for the windows of one zone.
+func (r *run) checkWindows(plan node, zone string) {
 	w := &windowZone{lineage: newLineage(), zone: zone}
 	w.originOf = w.follow
 	w.boundsOf = func(call node) origin {
@@ -67,14 +69,20 @@ func (r *run) misreadsWindows(plan node, zone string) bool {
 		return w.shownIn(r.zone)
 	}
 	w.operator(plan)
-	return w.isMisread
+	if w.isMisread {
+		r.warn(fmt.Sprintf(warningWindowZone, zone))
+	}
+	if w.comparesLocalStart && w.shownIn(r.zone) == boundInOtherZone {
+		r.warn(warningLocalStart)
+	}
 }
 
 // windowZone follows the bounds of the windows of one zone through a plan.
 type windowZone struct {
 	*lineage
-	zone      string
-	isMisread bool
+	zone               string
+	isMisread          bool // a calendar part is taken in another zone
+	comparesLocalStart bool // with an instant
 }
 
 // shownIn returns the origin of a bound in a zone. One that is computed, and so "", may be the right one.
@@ -98,15 +106,17 @@ func (w *windowZone) follow(n node) (from origin) {
 	default:
 		from = w.followOperands(n)
 	}
-	from &= boundInOwnZone | boundInOtherZone
+	from &= boundInOwnZone | boundInOtherZone | fromLocal
 	switch kind := typeOf(n); {
 	case from == 0:
 	case isConversion(n) && kind != typeInstant:
 		return w.shownIn(firstString(n))
+	case isConversion(n):
+		return from &^ fromLocal
 	case takesCalendarPart(n):
 		w.isMisread = w.isMisread || from&boundInOtherZone != 0
-	case n[keyLeft] != nil, n[keyLower] != nil: // a comparison, which has no type in a plan
-		n.each(func(operand node) { w.isMisread = w.isMisread || (from&boundInOtherZone != 0 && isDate(operand)) })
+	case n[keyLeft] != nil, n[keyLower] != nil, strings.HasPrefix(n.text(keyType), "COMPARE_"):
+		w.checkComparison(n, from)
 	case kind == "", kind == "VARCHAR", kind == "LIST", kind == "STRUCT", strings.HasPrefix(kind, "TIMESTAMP"):
 		return from
 	}
@@ -137,8 +147,22 @@ func takesCalendarPart(n node) bool {
 	return calendarFunctions[n.text(keyName)] && !zonelessUnit.MatchString(firstString(n))
 }
 
-// isDate reports whether an operand is a date, which a comparison with a time takes for midnight.
+// checkComparison examines a comparison whose operands have this origin.
+func (w *windowZone) checkComparison(comparison node, from origin) {
+	hasDate, hasInstant := false, false
+	comparison.each(func(operand node) {
+		hasDate = hasDate || isDate(operand)
+		hasInstant = hasInstant || typeOf(operand) == typeInstant
+	})
+	w.isMisread = w.isMisread || (hasDate && from&boundInOtherZone != 0)
+	w.comparesLocalStart = w.comparesLocalStart || (hasInstant && !hasDate && from&fromLocal != 0)
+}
+
+var calendarUnit = regexp.MustCompile(`(?i)^(day|week|month|quarter|year)s?$`)
+
+// isDate reports whether an operand is the beginning of a day, in no particular zone.
 func isDate(operand node) bool {
 	return operand != nil && (typeOf(operand) == "DATE" || isDate(operand.child(keyChild)) ||
-		plainDate.MatchString(operand.child(keyValue).text(keyValue)))
+		midnight.MatchString(operand.child(keyValue).text(keyValue)) ||
+		(operand.text(keyName) == "date_trunc" && calendarUnit.MatchString(firstString(operand))))
 }

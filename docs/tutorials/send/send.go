@@ -25,7 +25,7 @@ const (
 // An event with its own ID and time counts once, however often it is sent.
 type event struct {
 	Metric string            `json:"metric_name"`
-	ID     int64             `json:"id"`
+	ID     string            `json:"id"`
 	Time   time.Time         `json:"timestamp,omitzero"`
 	Value  float64           `json:"value"`
 	Tags   map[string]string `json:"tags"`
@@ -116,18 +116,21 @@ func (c *client) send(ctx context.Context, events []event) (rejected int, err er
 func readBatch(orders *json.Decoder) (batch []event, err error) {
 	for len(batch) < batchSize {
 		var order struct {
-			Number   int64
+			Number   json.Number
 			Time     time.Time
 			Customer string
-			Cents    float64
+			Cents    *float64
 		}
 		if err := orders.Decode(&order); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return nil, err
 		}
+		if order.Number == "" || order.Cents == nil {
+			return nil, errors.New("an order has no number or no amount")
+		}
 		batch = append(batch, event{
-			Metric: "order_cents", ID: order.Number, Time: order.Time, Value: order.Cents,
+			Metric: "order_cents", ID: order.Number.String(), Time: order.Time, Value: *order.Cents,
 			Tags: map[string]string{"customer": order.Customer},
 		})
 	}
@@ -136,8 +139,10 @@ func readBatch(orders *json.Decoder) (batch []event, err error) {
 
 func run(ctx context.Context) (rejected int, err error) {
 	c := client{nodes: strings.Split(os.Getenv("RAFTMETRICS_NODES"), ","), token: os.Getenv("AUTH_TOKEN")}
-	if c.nodes[0] == "" || c.token == "" {
-		return 0, errors.New("set RAFTMETRICS_NODES and AUTH_TOKEN")
+	for _, node := range c.nodes {
+		if !strings.HasPrefix(node, "http://") && !strings.HasPrefix(node, "https://") {
+			return 0, errors.New("each of RAFTMETRICS_NODES must begin with http:// or https://")
+		}
 	}
 	for orders := json.NewDecoder(os.Stdin); ; {
 		batch, err := readBatch(orders)

@@ -80,6 +80,9 @@ function eventOf(line) {
 }
 
 async function main() {
+  if (!NODES.every((node) => /^https?:/.test(node))) {
+    throw new Error("each of RAFTMETRICS_NODES must begin with http:// or https://");
+  }
   const batch = [];
   let rejected = 0;
   for await (const line of createInterface({ input: process.stdin })) {

@@ -61,6 +61,8 @@ def send(events: list[dict[str, Any]]) -> int:
 def event_of(line: str) -> dict[str, Any]:
     """With its own ID and time, an event counts once, however often it is sent."""
     order = json.loads(line)
+    if order.get("number") is None:
+        raise RuntimeError(f"an order has no number: {line}")
     return {
         "metric_name": "order_cents",
         "id": order["number"],
@@ -71,6 +73,8 @@ def event_of(line: str) -> dict[str, Any]:
 
 
 def main() -> int:
+    if not all(node.startswith(("http://", "https://")) for node in NODES):
+        raise RuntimeError("each of RAFTMETRICS_NODES must begin with http:// or https://")
     events = (event_of(line) for line in sys.stdin if line.strip())
     rejected = 0
     while batch := list(itertools.islice(events, BATCH_SIZE)):
