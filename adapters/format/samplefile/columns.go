@@ -219,6 +219,7 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 		}
 		c.findSkipped(stats, o)
 		c.warnOfValues(stats, o)
+		c.warnOfUnits(stats, o)
 		return c.checkTimeColumn(stats, o, l.rows)
 	}}
 	switch {

@@ -68,6 +68,17 @@ func TestDoubts(t *testing.T) {
 	)
 	f(plain, "date,total,items|2025-11-27,25.00 USD,1|2025-11-28,5.00 USD,3", "stop --value total")
 
+	// Units that are not listed.
+	cells := func(a, b string) string { return "date,x,v|2025-11-27," + a + ",1.5|2025-11-28," + b + ",2.5" }
+	f(plain, cells("21.7*C", "-0.5*C"), "date/v/x warn --tag  --value v,x")
+	f(plain, cells("12.5 ug/m3", "13 ug/m3")+"|2025-11-29,error,3", "date/v/x warn --tag  --value v,x")
+	f(samplefile.Options{Tags: []string{"x"}}, cells("21.7*C", "21.8*C"), "date/v/x")
+	for _, tags := range [][2]string{
+		{"2.5in", "2.5in"}, {"4th", "5th"}, {"1.2-beta", "1.3-beta"}, {"802.11n", "802.11ac"}, {"1.x", "2.x"},
+	} {
+		f(plain, cells(tags[0], tags[1]), "date/v/x")
+	}
+
 	// Roles that are decided.
 	f(stored, "time,note,v|2025-11-27,a,1|2025-11-27,,2|2025-11-28,b,3", "time/v/")
 	f(stored, "time,due,v|2025-11-27,2025-12-27,1|2025-11-28,2025-12-28,2", "time/v/due")
