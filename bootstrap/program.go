@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/datadir/lockedfs"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
@@ -94,7 +95,7 @@ func serve(
 	c.WarnOfSizes(logger)
 	node, err := NewNode(ctx, c, logger)
 	if err != nil {
-		return fmt.Errorf("start: %w", err)
+		return fmt.Errorf("start: %w", datadir.ExplainOwner(err, c.DataDir, os.Geteuid()))
 	}
 	node.welcome = welcome
 	node.reloader.OnReload(func(c config.Config) error { return logging.SetLevel(c.LogLevel) }, "LOG_LEVEL")
@@ -103,7 +104,7 @@ func serve(
 	if errors.Is(err, lockedfs.ErrReplaced) {
 		return err // The free space is that of another directory, in which the process must not start again.
 	}
-	return node.disk.Explain(err)
+	return node.disk.Explain(datadir.ExplainOwner(err, c.DataDir, os.Geteuid()))
 }
 
 // exitSignal plus the number of a signal is the exit code of a process that the signal ended, as in shells.

@@ -103,6 +103,9 @@ func Open(opts Options) (*Store, error) {
 		return nil, fmt.Errorf("create the log: %w", err)
 	}
 	lock, err := pebble.LockDirectory(opts.Dir, opts.FS)
+	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile { // The error of a held lock names no path.
+		return nil, fmt.Errorf("lock the log: %w", err)
+	}
 	if err != nil {
 		return nil, fault.Wrap(err, fault.Conflict, "log_in_use",
 			"the log in "+opts.Dir+" is in use by another process")
