@@ -207,6 +207,7 @@ var attempts = map[string][]attempt{
 	"DELETE /rules/{name}":            {{"/rules/x", "", rejected, false}},
 	"POST /cluster/nodes":             {{"/cluster/nodes", "{}", rejected, false}},
 	"DELETE /cluster/nodes/{id}":      {{"/cluster/nodes/x", "", rejected, false}},
+	"GET /tokens":                     {{"/tokens", "", rejected, false}},
 	"POST /cluster/key":               {{"/cluster/key", "", rejected, false}},
 	"POST /cluster/rebalance":         {{"/cluster/rebalance", "", rejected, false}},
 	"POST /cluster/upgrade":           {{"/cluster/upgrade", "", rejected, false}},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -56,6 +57,7 @@ type Caller struct {
 	samplesMax  int64              // per second; 0: unlimited
 	usage       *usage             // set if the token has limits
 	line        int                // in the token file
+	lastUse     *atomic.Int64      // in Unix seconds; 0: never
 }
 
 // Name returns the name of the token, for logs.
@@ -151,17 +153,22 @@ type callers map[digest]Caller
 
 // Tokens is the set of valid tokens. It is safe for concurrent use.
 type Tokens struct {
+	created time.Time
+
 	mu struct {
 		sync.RWMutex
 		fixed  callers
 		admin  string  // the key of the first fixed token
 		listed callers // from the file
+		// lastUses also has revoked tokens, since a file that is being rewritten may lack one for a moment.
+		lastUses map[digest]*atomic.Int64
 	}
 }
 
 // NewTokens returns an empty set.
 func NewTokens() *Tokens {
-	t := &Tokens{}
+	t := &Tokens{created: time.Now()}
+	t.mu.lastUses = map[digest]*atomic.Int64{}
 	t.mu.fixed = callers{}
 	return t
 }
@@ -170,26 +177,31 @@ func NewTokens() *Tokens {
 func (t *Tokens) AddAdmin(name, token string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.addAdminLocked(name, token)
+}
+
+func (t *Tokens) addAdminLocked(name, token string) {
 	same := []string{token}
 	if IsPublic(token) {
 		same = developmentTokens
 	}
 	t.mu.admin = cmp.Or(t.mu.admin, keyOf(same[0]))
 	for _, s := range same {
-		t.mu.fixed[sha256.Sum256([]byte(s))] = Caller{
+		d := sha256.Sum256([]byte(s))
+		t.mu.fixed[d] = Caller{
 			name: name, key: keyOf(s), scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
+			lastUse: t.lastUseLocked(d),
 		}
 	}
 }
 
 // ReplaceAdmin replaces all tokens added by AddAdmin with the given one.
 func (t *Tokens) ReplaceAdmin(name, token string) {
-	next := NewTokens()
-	next.AddAdmin(name, token)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.fixed = next.mu.fixed
-	t.mu.admin = next.mu.admin
+	t.mu.fixed = callers{}
+	t.mu.admin = ""
+	t.addAdminLocked(name, token)
 }
 
 // AdminFingerprint returns a short salted hash of the first token added by AddAdmin, or "" without one. It lets the
@@ -214,12 +226,9 @@ func (t *Tokens) Replace(text []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for d, c := range list {
-		if c.requestsMax == 0 && c.samplesMax == 0 {
-			continue
-		}
-		c.usage = t.mu.listed[d].usage
-		if c.usage == nil {
-			c.usage = &usage{}
+		c.lastUse = t.lastUseLocked(d)
+		if c.requestsMax > 0 || c.samplesMax > 0 {
+			c.usage = cmp.Or(t.mu.listed[d].usage, &usage{})
 		}
 		list[d] = c
 	}

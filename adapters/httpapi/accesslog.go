@@ -18,14 +18,22 @@ import (
 )
 
 // logAccess writes one log line per request. Server errors, slow requests, denied requests and rejected writes are
-// logged for operators, all others at debug level. Lines for the last two are sampled. It never logs credentials: from
-// the query string it logs only the parameters that describe a query.
+// logged for operators, all others at debug level. Lines for the last two are sampled, except the first of each
+// rejected sender. It never logs credentials: from the query string it logs only the parameters that describe a query.
 func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.Route, duration time.Duration) {
 	level, message := zerolog.DebugLevel, "request"
 	slowAfter := time.Duration(s.slowAfter.Load())
 	slow := slowAfter > 0 && duration >= slowAfter
 	logger, reason := &s.config.Logger, ""
+	sender := ""
+	if isSendersFault(x) && isWrite(found, r.Method) {
+		sender = s.senders.name(x, r)
+	}
 	switch {
+	case sender != "":
+		level, message = zerolog.InfoLevel, "write rejected"
+		logger = new(logger.With().Str("sender", sender).Logger())
+		reason = fmt.Sprintf("%.500s", x.Fault.Message())
 	case x.Status == http.StatusInternalServerError:
 		level = zerolog.ErrorLevel
 	case found.Quiet && r.Method != http.MethodPost && x.Status == http.StatusServiceUnavailable:
@@ -41,7 +49,7 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	case slow:
 		level, message = zerolog.InfoLevel, "slow request"
 	}
-	if !x.Authenticated || x.Status == http.StatusForbidden {
+	if sender == "" && (!x.Authenticated || x.Status == http.StatusForbidden) {
 		logger = &s.anonymousLog
 	}
 	event := logger.WithLevel(level)
@@ -73,20 +81,25 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 // forwardedBytesMax bounds the field forwarded_for.
 const forwardedBytesMax = 256
 
-// withAddresses adds the address of the connection, and those that proxies claim to forward for. Any client can send
-// that header, and each proxy appends to it, so the end is the part to keep.
+// withAddresses adds the address of the connection, and those that proxies claim to forward for.
 func withAddresses(event *zerolog.Event, r *http.Request) *zerolog.Event {
 	event = event.Str("remote", r.RemoteAddr)
-	forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", ")
-	if forwarded == "" {
-		return event
+	if forwarded := forwardedFor(r); forwarded != "" {
+		return event.Str("forwarded_for", forwarded)
 	}
-	return event.Str("forwarded_for", strings.Map(func(c rune) rune {
+	return event
+}
+
+// forwardedFor returns the end of X-Forwarded-For. Any client can send that header, and each proxy appends to it, so
+// the end is the part to keep.
+func forwardedFor(r *http.Request) string {
+	forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", ")
+	return strings.Map(func(c rune) rune {
 		if c < ' ' || c > '~' {
 			return '?'
 		}
 		return c
-	}, forwarded[max(0, len(forwarded)-forwardedBytesMax):]))
+	}, forwarded[max(0, len(forwarded)-forwardedBytesMax):])
 }
 
 func isWrite(route routes.Route, method string) bool {

@@ -101,6 +101,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	if err := x.Caller.Require(op.Scope); err != nil {
 		return err
 	}
+	x.Caller.RecordUse()
 	// At the limit, evict a request whose body has stalled. It is about to return, so this one can take its slot.
 	if !s.requests.Enter(s.config.RequestsInFlightMax) && (!s.bodies.EvictStalled() || !s.requests.Enter(-1)) {
 		return admission.ErrTooManyRequests

@@ -1519,6 +1519,33 @@ paths:
             application/json:
               schema: {type: object, required: [format_level], properties: {format_level: {type: integer}}}
         default: {$ref: "#/components/responses/Error"}
+  /tokens:
+    get:
+      operationId: listTokens
+      tags: [Cluster]
+      summary: When each token was last used on this node
+      responses:
+        "200":
+          description: Times are by this node's clock
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [node_id, since, tokens]
+                properties:
+                  node_id: {type: string}
+                  since: {type: string, format: date-time, description: The start of the node}
+                  tokens:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, scopes]
+                      properties:
+                        name: {type: string}
+                        line: {type: integer, description: In TOKENS_FILE; missing for AUTH_TOKEN}
+                        scopes: {type: string}
+                        last_used: {type: string, format: date-time, description: Missing if unused since the start}
+        default: {$ref: "#/components/responses/Error"}
   /queries:
     get:
       operationId: listQueries

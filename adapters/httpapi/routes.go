@@ -69,6 +69,8 @@ func (s *Server) route() {
 
 		"/debug/pprof/{profile}": {Methods: routes.Get(access.Admin, s.getProfile)},
 
+		"/tokens": {Methods: routes.Get(access.Admin, s.getTokens)},
+
 		"/alerts/test": {Methods: routes.Post(access.Admin, s.needsPorts(s.postTestAlert))},
 
 		"/summary/alerts":  {Methods: routes.Get(access.Read, s.needsPorts(s.getAlertSummary))},

@@ -71,6 +71,7 @@ type Server struct {
 	anonymousLog   zerolog.Logger // sampled, so that unauthenticated clients cannot flood the log
 	rejections     rejectionLogs  // of administrative requests
 	rejectedWrites rejectionLogs
+	senders        rejectedSenders
 }
 
 var _ http.Handler = (*Server)(nil)

@@ -170,6 +170,8 @@ func (c *session) authorize() error {
 	}
 	if err != nil {
 		c.end(err)
+		return err
 	}
-	return err
+	caller.RecordUse()
+	return nil
 }

@@ -22,7 +22,7 @@ var (
 	setsVariable = regexp.MustCompile(`^export |^\w+=("[^"]*"|\$\(.*\))\n$`)
 	// observes matches the commands that a reader repeats until the cluster has reached the documented state.
 	observes = regexp.MustCompile(
-		`raftmetrics (status|targets|alerts|verify|archive status|node ls)\n$|/(health|readyz|cluster/key)\n$`)
+		`raftmetrics (status|tokens|targets|alerts|verify|archive status|node ls)\n$|/(health|readyz|cluster/key)\n$`)
 )
 
 // reader follows tutorials and how-to guides, in which servers start and stop between the other commands.

@@ -5,7 +5,8 @@
 // fetchAndPrint, which prints the response as a table, JSON or CSV.
 //
 // To add a command, write a method of factory next to a similar one, such as flush in admin.go, list it in All, and
-// run make reference. Tests run it against a fake server; see commands_test.go.
+// run make reference. A new route needs a row in client/shapes.go. Tests run it against a fake server; see
+// commands_test.go.
 //
 // Package cli builds the root command, client sends requests, and show renders tables and charts.
 package commands
@@ -46,6 +47,7 @@ func All(connect Connector, parseRules RuleParser, newUploader UploaderFactory, 
 	cluster := []*cobra.Command{
 		c.status(), withList(c.showAlerts), c.monitor(), withList(c.targets), c.rules(), c.node(), c.retention(),
 		withList(c.queries), c.archive(), c.verify(), c.flush(), c.rebalance(), c.upgrade(), c.compareCommand(),
+		withList(c.tokens),
 	}
 	for _, cmd := range data {
 		cmd.GroupID = Data

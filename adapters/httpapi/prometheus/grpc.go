@@ -58,7 +58,7 @@ func (a *API) postExport(x *response.Exchange, r *http.Request, _ map[string]str
 		return err
 	}
 	defer b.Close()
-	reply, err := a.export(r, b, contentTypeProtobuf)
+	reply, err := a.export(x, r, b, contentTypeProtobuf)
 	if err != nil {
 		return err
 	}

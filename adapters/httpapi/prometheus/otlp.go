@@ -38,7 +38,7 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 		return err
 	}
 	defer b.Close()
-	reply, err := a.export(r, b, contentType)
+	reply, err := a.export(x, r, b, contentType)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (a *API) postOTLP(x *response.Exchange, r *http.Request, _ map[string]strin
 }
 
 // export stores the ExportMetricsServiceRequest in b, and returns the response in the same content type.
-func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]byte, error) {
+func (a *API) export(x *response.Exchange, r *http.Request, b *admission.Body, contentType string) ([]byte, error) {
 	w := a.takeWrite()
 	defer a.putWrite(w)
 	if _, err := w.sent.ReadFrom(b); err != nil {
@@ -68,6 +68,7 @@ func (a *API) export(r *http.Request, b *admission.Body, contentType string) ([]
 	}
 	var messages []string
 	if rejection := rejectionOf(w.batch); rejection != nil {
+		x.Fault = rejection // for the log and the metrics: the status of a partial success is 200
 		messages = append(messages, rejection.Message())
 	}
 	if warning := w.batch.Warning(); warning != nil {
