@@ -52,6 +52,7 @@ func typeDownsampling(t *testing.T) {
 
 	guide, _ := cutSection(t, readOperation(t, "retention"), "Downsampling")
 	s.follow(guide)
+	s.checkComparisonFails()
 	s.typeBatch([]example{
 		{typed: "raftmetrics query cpu_usage --agg count --to -15d -o csv\n", printed: "count 0 …"},
 		{typed: "raftmetrics rm node_load1:max:1h --to -15d --yes\n"},
@@ -74,6 +75,24 @@ func typeDownsampling(t *testing.T) {
 		{typed: "raftmetrics retention set 0 --yes && raftmetrics rules set hourly hourly.yml --history 30d\n"},
 	})
 	s.checkDays()
+}
+
+// checkComparisonFails gives compare.sh nothing to compare, alone and beside a summary that agrees.
+func (s *summarized) checkComparisonFails() {
+	f := func(rules, arguments, want string) {
+		s.write(s.t, "other.yml", rules)
+		s.typeBatch([]example{{typed: "! sh compare.sh " + arguments + "\n", printed: want}})
+	}
+	const good = "# record: comment\r\n- {record: 'cpu_usage:max:1h', expr: x}\r\n"
+	for _, file := range []string{"", "other.yml", "mistyped.yml"} {
+		f("", file, "found no summary …")
+	}
+	f(good+"- record: cpu_usage:1h", "other.yml", "days agree cpu_usage:1h cannot be compared…")
+	f(good+"- record:\n    cpu_usage:sum:1h", "other.yml", "unnamed cannot be compared…")
+	f(good+"- record: cpu_usage:min:1h", "other.yml", "cpu_usage:min:1h: 0 of … days agree")
+	f(good+"- record: mistyped:max:1h", "other.yml", "0 of 0 days agree")
+	f(good, "other.yml mistyped", "0 of 0 days agree")
+	s.typeBatch([]example{{typed: "sh compare.sh other.yml now-10d/d\n", printed: "all summaries agree"}})
 }
 
 // lateSamples returns the samples of a fleet from four hours before a midnight, across which its network is down.

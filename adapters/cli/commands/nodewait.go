@@ -66,6 +66,9 @@ func (w *nodeWaiter) run(ctx context.Context, s *session) error {
 	}
 	if len(s.args) > 0 {
 		w.name = s.args[0]
+		if w.name == "" && w.until == safeToEmpty { // An unset variable must not get the verdict on another node.
+			return fault.Field("NODE", "is empty", "the name of the node to empty")
+		}
 	}
 	deadline := time.Now().Add(w.timeout)
 	var before *cluster.Survey
