@@ -3,6 +3,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -61,7 +63,7 @@ func (r Request) responseWait() time.Duration {
 
 var errNoResponse = errors.New("it has accepted the request, but sent no response in time")
 
-// AnyStatus is the Request.Accept that passes every response to the caller.
+// AnyStatus is the Request.Accept that passes every error response to the caller.
 const AnyStatus = -1
 
 // Client sends requests to one server and reuses its connections. It is safe for concurrent use.
@@ -74,7 +76,8 @@ type Client struct {
 // New returns a client for server. The caller must call Close.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport: &http.Transport{DisableCompression: true, TLSClientConfig: server.tlsConfig()},
+		Transport:     &http.Transport{DisableCompression: true, TLSClientConfig: server.tlsConfig()},
+		CheckRedirect: keepMethod,
 	}}
 	c.token.Store(&server.Token)
 	return c
@@ -102,7 +105,8 @@ func (c *Client) Fetch(ctx context.Context, r Request) (response []byte, err err
 }
 
 // Do sends a request, passes the response body to use, and returns the status. For an error status it returns a fault
-// with the server's message instead. The fault is of kind Invalid if the request was invalid.
+// with the server's message instead. The fault is of kind Invalid if the request was invalid. A success
+// that is not the response of the API is a fault too, with CodeBadResponse.
 func (c *Client) Do(ctx context.Context, r Request, use func(io.Reader) error) (status int, err error) {
 	first := *c.token.Load()
 	status, err = c.try(ctx, r, first, use)
@@ -135,6 +139,7 @@ func MissingScope(err error) string {
 func (c *Client) try(ctx context.Context, r Request, token string, use func(io.Reader) error) (status int, err error) {
 	waiting, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	r.Method = cmp.Or(r.Method, http.MethodGet)
 	req, err := c.request(waiting, r, token)
 	if err != nil {
 		return 0, err
@@ -160,8 +165,8 @@ func (c *Client) try(ctx context.Context, r Request, token string, use func(io.R
 			c.URL(), cause(err))
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
-	if resp.StatusCode >= http.StatusMultipleChoices && resp.StatusCode != r.Accept && r.Accept != AnyStatus {
-		return resp.StatusCode, faultOf(resp)
+	if err := r.check(resp); err != nil {
+		return resp.StatusCode, err
 	}
 	if r.Header != nil {
 		r.Header(resp.Header)
@@ -181,9 +186,6 @@ func certificateRemedy(err error) string {
 }
 
 func (c *Client) request(ctx context.Context, r Request, token string) (*http.Request, error) {
-	if r.Method == "" {
-		r.Method = http.MethodGet
-	}
 	target := c.URL() + r.Path
 	if len(r.Query) > 0 {
 		target += "?" + r.Query.Encode()
@@ -228,6 +230,13 @@ var kinds = map[int]fault.Kind{
 	http.StatusTooManyRequests:    fault.Exhausted,
 	http.StatusServiceUnavailable: fault.Unavailable,
 	http.StatusGatewayTimeout:     fault.Timeout,
+}
+
+// IsAbsent reports whether the server says that the subject of a request does not exist. The 404 of a proxy, or that of
+// a wrong path prefix, says nothing about it.
+func IsAbsent(err error) bool {
+	return fault.KindOf(err) == fault.NotFound &&
+		!slices.Contains([]string{"", "route_not_found"}, fault.From(err).Code())
 }
 
 // DetailSamples is the error detail with the number of affected samples.

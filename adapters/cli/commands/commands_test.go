@@ -51,6 +51,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !known {
 		f.t.Errorf("unexpected %s %s", r.Method, r.URL)
 	}
+	w.Header()["Content-Type"] = nil // or net/http would guess a wrong one
 	maps.Copy(w.Header(), f.header)
 	for status, text := range map[int]string{
 		202: "202 ", 204: "204 ", 400: "400 ", 403: "403 ", 404: "404 ", 409: "409 ", 422: "422 ", 503: "503 ",

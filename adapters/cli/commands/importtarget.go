@@ -146,7 +146,7 @@ func (t *importTarget) Scan(
 			return nil
 		})
 	})
-	if err == nil || fault.KindOf(err) == fault.NotFound {
+	if err == nil || client.IsAbsent(err) {
 		return nil
 	}
 	return t.tolerate(ctx, err)
@@ -160,7 +160,7 @@ func (t *importTarget) Count(ctx context.Context, selection guess.Selection) (to
 	}
 	for _, name := range selection.Metrics {
 		count, err := t.countSamples(ctx, name, query)
-		if err != nil && fault.KindOf(err) != fault.NotFound {
+		if err != nil && !client.IsAbsent(err) {
 			return 0, err
 		}
 		total += count
@@ -188,7 +188,7 @@ func (t *importTarget) Remove(ctx context.Context, event merge.InputRow, lacks [
 		return fmt.Errorf("events may count twice until this command succeeds, since none was removed: %w",
 			t.report.err())
 	}
-	if _, err := t.Fetch(ctx, eventDeletion(event, lacks)); err != nil && fault.KindOf(err) != fault.NotFound {
+	if _, err := t.Fetch(ctx, eventDeletion(event, lacks)); err != nil && !client.IsAbsent(err) {
 		return fmt.Errorf("events may count twice until this command succeeds: %w", err)
 	}
 	return nil

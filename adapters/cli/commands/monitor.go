@@ -10,7 +10,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // OwnRules is the name of the rule file with the self-monitoring alerts. The cluster scrapes itself while this file
@@ -43,7 +42,7 @@ func (c *factory) monitor() *cobra.Command {
 
 func stopMonitoring(ctx context.Context, s *session) error {
 	_, err := s.Fetch(ctx, client.Request{Method: http.MethodDelete, Path: rulesPath(OwnRules)})
-	if err != nil && fault.KindOf(err) != fault.NotFound {
+	if err != nil && !client.IsAbsent(err) {
 		return err
 	}
 	return s.outf("the cluster does not scrape itself")

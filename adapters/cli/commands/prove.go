@@ -137,6 +137,9 @@ func (s *session) isOwn(ctx context.Context) (own bool, err error) {
 		own = json.NewDecoder(body).Decode(&response) == nil && response.ID != ""
 		return nil
 	})
+	if err != nil && fault.From(err).Code() == client.CodeBadResponse {
+		return false, nil
+	}
 	return own, err
 }
 

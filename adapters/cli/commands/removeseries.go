@@ -43,7 +43,7 @@ func (s *session) dryRun(ctx context.Context, req client.Request) (*deletionPrev
 	}
 	preview := cmp.Or(response.Data, &response)
 	if len(preview.Selectors) != 1 {
-		return nil, fault.New(fault.Internal, "bad_response",
+		return nil, fault.New(fault.Internal, client.CodeBadResponse,
 			"the server's response is not the preview of a deletion")
 	}
 	return preview, nil
@@ -59,6 +59,9 @@ func (s *session) countForDeletion(ctx context.Context, name string, times url.V
 		return 0, false, err
 	}
 	preview, errPreview := s.dryRun(ctx, metricDeletion(name, times))
+	if errPreview != nil && fault.From(errPreview).Code() == client.CodeBadResponse {
+		return 0, false, errPreview
+	}
 	if errPreview != nil {
 		return n, false, err
 	}
@@ -110,7 +113,7 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 		return err
 	}
 	deleted, err := s.sendDeletion(ctx, req, found.Samples)
-	if isEmpty && (deleted == plural(0, "sample") || fault.KindOf(err) == fault.NotFound) {
+	if isEmpty && (deleted == plural(0, "sample") || client.IsAbsent(err)) {
 		return s.outf(nothing, selector, span)
 	}
 	if err != nil {

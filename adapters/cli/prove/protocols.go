@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // sample is a number at a time.
@@ -148,7 +147,7 @@ func (w remoteWrite) remove(ctx context.Context, c *client.Client, own bool) err
 // removeOwn deletes a metric from RaftMetrics.
 func removeOwn(ctx context.Context, c *client.Client, metric string) error {
 	_, err := c.Do(ctx, client.Request{Method: http.MethodDelete, Path: "/metrics/" + metric}, discard)
-	if fault.KindOf(err) == fault.NotFound {
+	if client.IsAbsent(err) {
 		return nil
 	}
 	return err
