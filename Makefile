@@ -183,6 +183,10 @@ bin/otelcol: $(wildcard tests/collector/otelcol/*)
 test-collector: bin/otelcol # run deploy/otel-collector.yml in two real OpenTelemetry Collectors
 	$(TEST) -count=1 ./tests/collector -collector $(CURDIR)/bin/otelcol
 
+.PHONY: test-other-stores
+test-other-stores: # migrate from real servers by the manual (apt install influxdb victoria-metrics)
+	$(TEST) -count=1 ./tests/e2e -run '^TestOtherStores$$' -other-stores
+
 .PHONY: test-large
 test-large: # run the tests that need a size or -long, at modest sizes
 	$(TEST) -count=1 -timeout 30m -v ./adapters/storage/duckdb -run '^Test(Churn|ReplacedSeries)$$' -churn 100000

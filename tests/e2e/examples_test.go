@@ -33,14 +33,14 @@ func TestExamples(t *testing.T) {
 	t.Run("Operation", typeOperation)
 	t.Run("SingleNode", typeSingleNode)
 	t.Run("Downsampling", typeDownsampling)
-	t.Run("OtherStores", typeOtherStores)
 	t.Run("Access", typeAccess)
 	t.Run("Alerts", typeAlerts)
 	t.Run("Archive", typeArchive)
 	t.Run("Bucket", typeBucket)
 }
 
-// typedDocuments are those whose examples TestExamples, TestAccidents, TestReleaseArchive and TestMigration type.
+// typedDocuments are those whose examples TestExamples, TestAccidents, TestReleaseArchive, TestMigration and
+// TestOtherStores type.
 var typedDocuments = []string{
 	"README.md", "docs/access.md", "docs/alerts.md", "docs/api.md", "docs/commands.md", "docs/events.md",
 	"docs/explanation/writes.md", "docs/migration.md", "docs/operations.md", "docs/tutorials/first-chart.md",

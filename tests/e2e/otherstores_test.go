@@ -1,49 +1,149 @@
 package e2e
 
 import (
-	"io"
+	"flag"
+	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// storeExports are responses in the forms of InfluxDB 1.6.7 and VictoriaMetrics 1.79.5, by the manual's headings.
-var storeExports = map[string]string{
-	"InfluxDB": `{"results":[{"statement_id":0,"series":[{"name":"mem","tags":{"host":"a b","room":""},` +
-		`"columns":["time","note","used","value"],"values":[["2025-11-27T10:30:00Z","text",1,null],` +
-		`["2025-11-27T10:30:10Z",null,2,null]]}],"partial":true}]}` + "\n" +
-		`{"results":[{"statement_id":0,"series":[{"name":"door","tags":{"host":"","room":"c"},` +
-		`"columns":["time","note","used","value"],"values":[["2025-11-27T10:30:00Z",null,null,false]]}]}]}`,
-	"VictoriaMetrics": `{"metric":{"__name__":"mem_used","db":"telegraf","host":"a b"},"values":[1,2],` +
-		`"timestamps":[1764239400000,1764239410000]}` + "\n" +
-		`{"metric":{"__name__":"door_value","db":"telegraf","room":"c"},"values":[0],"timestamps":[1764239400000]}`,
+var otherStores = flag.Bool("other-stores", false, "migrate from real servers, as make test-other-stores does")
+
+// oldStore is a server to migrate from, beside the node that replaces it.
+type oldStore struct {
+	*reader
+	heading, address string
+	old, ours        *node.Client
 }
 
-// typeOtherStores imports the history of an agent that has begun to write to both servers.
-func typeOtherStores(t *testing.T) {
-	tool.Find(t, "jq", "jq")
-	for heading, export := range storeExports {
-		old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			_, _ = io.WriteString(w, export)
-		}))
-		t.Cleanup(old.Close)
-		r := newReader(t)
-		c := connect(t, start(t, t.TempDir(), "PORT="+r.port, "STORAGE=memory"))
-		do(t, c, http.StatusNoContent, http.MethodPost, "/write?db=telegraf&precision=s",
-			"mem,host=a\\ b used=2i 1764239410\nmem,host=a\\ b used=4i 1764239420\ndoor,room=c value=true 1764239420")
-		if heading == "VictoriaMetrics" { // which has rounded this value
-			do(t, c, http.StatusNoContent, http.MethodPost, "/write", `mem,host=a\ b used=2.00000000000001 1764239410`)
-		}
-		steps := strings.NewReplacer("localhost:8086", old.URL, "localhost:8428", old.URL).
-			Replace(section(t, "migration-other", heading))
-		r.follow(steps + steps + section(t, "migration-other", "Check the series"))
-		r.typeBatch([]example{
-			{typed: "echo series: $(raftmetrics ls series -o csv | sed 1d | wc -l)\n", printed: "series: 2"},
-			{typed: "raftmetrics query mem_used --agg count,sum -o csv\n", printed: "count,sum 3,7"},
-			{typed: "raftmetrics query door --agg count,sum -o csv\n", printed: "count,sum 2,1"},
-		})
+// TestOtherStores follows docs/migration-other.md for agents that have begun to write to both servers.
+func TestOtherStores(t *testing.T) {
+	if !*otherStores {
+		t.Skip("it needs InfluxDB and VictoriaMetrics; make test-other-stores runs it")
 	}
+	t.Run("InfluxDB", func(t *testing.T) {
+		s := newOldStore(t, "InfluxDB")
+		s.write(t, "influxdb.conf", fmt.Sprintf(influxConfig, s.folder, s.address))
+		s.spawn(tool.Find(t, "influxd", "influxdb"), "-config", s.folder+"/influxdb.conf")
+		do(t, s.old, http.StatusOK, http.MethodPost, "/query?q=CREATE+DATABASE+telegraf", "")
+		s.send()
+		s.migrate()
+	})
+	t.Run("VictoriaMetrics", func(t *testing.T) {
+		s := newOldStore(t, "VictoriaMetrics")
+		s.spawn(tool.Find(t, "victoria-metrics", "victoria-metrics"),
+			"-httpListenAddr="+s.address, "-storageDataPath="+s.folder+"/victoria")
+		s.send()
+		s.await(
+			example{
+				typed: fmt.Sprintf("curl %s/internal/force_flush && curl %[1]s/api/v1/export -d match[]=valve_value"+
+					" | jq -s 'map(.values[]) | length'\n", s.address),
+				printed: "3",
+			},
+		)
+		s.migrate()
+	})
+}
+
+// influxConfig turns usage reports off, in Debian's spelling and in the original one.
+const influxConfig = `reporting-enabled = false
+reporting-disabled = true
+bind-address = "127.0.0.1:0"
+[meta]
+dir = "%s/meta"
+[data]
+dir = "%[1]s/data"
+wal-dir = "%[1]s/wal"
+[http]
+bind-address = %[2]q
+`
+
+func newOldStore(t *testing.T, heading string) *oldStore {
+	t.Helper()
+	tool.Find(t, "jq", "jq")
+	s := &oldStore{reader: newReader(t), heading: heading}
+	var err error
+	s.address, err = fleet.FreeAddress(t.Context(), fleet.Loopback)
+	s.check(err)
+	s.old = node.NewClient("http://"+s.address, 1)
+	t.Cleanup(s.old.Close)
+	s.ours = connect(t, start(t, t.TempDir(), "PORT="+s.port, "SHARDS=2"))
+	s.environment = append(s.environment, "TZ=Australia/Sydney")
+	return s
+}
+
+func (s *oldStore) spawn(program string, args ...string) {
+	p, err := node.Spawn(s.t.Context(), program, []string{"HOME=" + s.folder}, args...)
+	s.check(err)
+	s.t.Cleanup(p.Kill)
+	s.await(example{typed: "curl " + s.address + "/ping\n"})
+}
+
+// send writes 100 points of each agent, with nanoseconds. The agents add RaftMetrics at different times.
+func (s *oldStore) send() {
+	start := time.Now().Add(-time.Hour).Truncate(time.Second).Add(123_456_789)
+	agent := func(line string, switchesAt int, delay time.Duration) {
+		var lines []string
+		for i := range time.Duration(100) {
+			lines = append(lines, fmt.Sprint(line, " ", start.Add(i*30*time.Second+delay).UnixNano()))
+		}
+		s.post(s.old, lines...)
+		if switchesAt < len(lines) {
+			s.post(s.ours, lines[switchesAt:]...)
+		}
+	}
+	agent("order,shop=north eur=10", 60, 0)
+	agent("order,shop=north eur=10", 60, 50*time.Microsecond)
+	agent(`order,shop=far\ south,till=2 eur=2.5,note="text"`, 80, 0)
+	agent("temperature,room=hall value=20.123456789012345,raw_value=7i", 90, 0)
+	agent("door,room=hall value=true", 70, 0)
+	agent("door,room=attic value=false", 100, 0)
+	agent(`retired\ pump value=3i`, 100, 0)
+	// In InfluxDB, a field can change its type with each week's shard.
+	for i, value := range []string{"true", "2i", "0.5"} {
+		s.post(s.old, fmt.Sprint("valve value=", value, " ", start.AddDate(0, 0, -8*i).UnixNano()))
+	}
+}
+
+func (s *oldStore) post(c *node.Client, lines ...string) {
+	do(s.t, c, http.StatusNoContent, http.MethodPost, "/write?db=telegraf", strings.Join(lines, "\n"))
+}
+
+func (s *oldStore) migrate() {
+	var steps strings.Builder
+	for _, block := range codeBlock.FindAllStringSubmatch(section(s.t, "migration-other", s.heading), -1) {
+		if block[2] == "sh" {
+			steps.WriteString(block[3])
+		}
+	}
+	s.write(s.t, "steps.sh",
+		strings.NewReplacer("localhost:8086", s.address, "localhost:8428", s.address).Replace(steps.String()))
+	f := func(typed, printed string) { s.typeBatch([]example{{typed: typed + "\n", printed: printed}}) }
+	importAll := func() {
+		f("bash -e steps.sh", "")
+		s.follow(section(s.t, "migration-other", "Compare the totals"))
+		for name, totals := range map[string]string{
+			"order_eur": "300,2250", "temperature": "100,2012.3456789…", "temperature_raw_value": "100,700",
+			"door": "200,100", "retired pump": "100,300", "valve": "3,3.5",
+		} {
+			f("raftmetrics query '"+name+"' --agg count,sum -o csv", "count,sum "+totals)
+		}
+		f("echo series: $(raftmetrics ls series --metric order_eur -o csv | sed 1d | wc -l)", "series: 2")
+	}
+	importAll()
+	importAll()
+
+	const fails = "; ! sh compare-totals.sh"
+	f("raftmetrics rm order_eur --from -40m --to -30m --yes"+fails, "order_eur has … instead of 300 with 2250 …")
+	f("raftmetrics rm order_eur --to $(cat cutoff) --yes"+fails, "order_eur has 0 samples …")
+	importAll()
+	f(`echo '{"name":"order_eur","sum":0.01}' >> totals.json`+fails, "instead of 300 with 2250.01 …")
+	f("true > totals.json"+fails, "0 of 0 metrics agree")
+	f("sed 's/db=telegraf/db=mistyped/; s/v1.export/mistyped/' steps.sh | bash"+fails, "0 of 0 metrics agree")
 }
