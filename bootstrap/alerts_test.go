@@ -39,6 +39,9 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsServerErrors": {
 		`raftmetrics_http_requests_total{code="disk_full",method="POST",route="/metrics",status="507"}`: 1e6,
 	},
+	"RaftMetricsWritesRejected": {
+		`raftmetrics_http_requests_total{code="unauthenticated",method="POST",route="/metrics",status="401"}`: 60,
+	},
 	"RaftMetricsDiskFilling":       {`raftmetrics_disk_free_bytes`: 900 << 30},
 	"RaftMetricsOverRetentionSize": {`raftmetrics_retention_size_used_ratio`: 10},
 	"RaftMetricsSeriesLimit":       {`raftmetrics_shard_series{shard="0"}`: 900_000},
@@ -81,6 +84,7 @@ var causes = map[string]map[string]float64{
 		`raftmetrics_replication_log_sync_seconds_bucket{le="5"}`:    1e6,
 		`raftmetrics_replication_log_sync_seconds_bucket{le="+Inf"}`: 1e6,
 	},
+	"RaftMetricsHostsOutsideCluster":  {`raftmetrics_hosts_outside_cluster`: 2},
 	"RaftMetricsLinkDown":             {`raftmetrics_links_down`: 2},
 	"RaftMetricsMonitoringDiffers":    {`raftmetrics_monitoring_config_differs`: 1},
 	"RaftMetricsMonitoringUnassigned": {`raftmetrics_monitoring_unassigned_tasks`: 5},
@@ -120,6 +124,37 @@ func TestEachAlertFires(t *testing.T) {
 	run(t, "", promtool, "test", "rules", writeAlertTests(t, seriesOf(text, string(rules)), alerts))
 }
 
+// TestOnlyLastingRejectionsFire gives RaftMetricsWritesRejected the count of one kind of response in each minute.
+func TestOnlyLastingRejectionsFire(t *testing.T) {
+	rules, err := filepath.Abs(alertsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := fmt.Sprintf("rule_files: [%q]\ntests:\n", rules)
+	f := func(route string, status int, code, counts string, wantAlerts int) {
+		tests += fmt.Sprintf(`
+- name: %s %d %s %s
+  interval: 1m
+  input_series:
+  - series: raftmetrics_http_requests_total{method="POST",route="%[1]s",status="%[2]d",code="%[3]s"}
+    values: %[4]s
+  promql_expr_test:
+  - eval_time: 25m
+    expr: count(max_over_time(ALERTS{alertname="RaftMetricsWritesRejected",alertstate="firing"}[1h])) or vector(0)
+    exp_samples: [{labels: "{}", value: %[5]d}]`, route, status, code, counts, wantAlerts)
+	}
+	const steady = "1+6x25"
+	f("/write", 401, "unauthenticated", steady, 1)
+	f("/api/v1/write", 400, "timestamp_expired", "1x4 2x4 3x4 4x4 5x4 6x4", 1)
+	f("/v1/metrics", 200, "series_not_allowed", steady, 1)
+	f("/metrics", 400, "invalid_json", "1+100x5 501x20", 0)
+	f("/metrics", 201, "", steady, 0)
+	f("/metrics", 429, "token_samples", steady, 0)
+	f("/api/v1/write", 503, "token_samples", steady, 0)
+	f("/api/v1/query", 401, "unauthenticated", steady, 0)
+	run(t, "", tool.Find(t, "promtool", "prometheus"), "test", "rules", write(t, tests))
+}
+
 // run runs a command with input and fails the test when it fails.
 func run(t *testing.T, input, command string, args ...string) {
 	t.Helper()
@@ -130,7 +165,7 @@ func run(t *testing.T, input, command string, args ...string) {
 	}
 }
 
-// scrapeMetrics returns the metrics of a node that has responded with 201, 422 and 507.
+// scrapeMetrics returns the metrics of a node that has responded with 201, 401, 422 and 507.
 func scrapeMetrics(t *testing.T) string {
 	t.Helper()
 	environment := certified(t, certs.New(t, "localhost", time.Now().Add(365*24*time.Hour), nil))
@@ -157,6 +192,7 @@ func scrapeMetrics(t *testing.T) string {
 	var text string
 	err = during(t, n, func() {
 		book.await(t, "member of the cluster")
+		n.server.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/metrics", http.NoBody))
 		for i, status := range []int{
 			http.StatusCreated, http.StatusUnprocessableEntity, http.StatusInsufficientStorage,
 		} {

@@ -23,6 +23,7 @@ func (m *member) registerMetrics() {
 	t := m.node.metrics
 	t.WatchShards(m.replication.Shards, m.replication.Meta, m.storage.shards)
 	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
+	t.Watch(telemetry.HostsOutsideCluster, func() float64 { return float64(len(m.recruiter.Outsiders())) })
 	t.WatchFailedDisks(m.owners.View)
 	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
 	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableBytesMax) })

@@ -42,6 +42,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "trial_mode", Informational: true, Find: n.inspect((*monitoring.Inspector).TrialMode)},
 		{Code: "duplicate_node", Find: func() string { return health.DuplicateNodes(n.keyring.Duplicates()) }},
 		{Code: "second_cluster", Rejects: true, Find: n.ofMember(func(m *member) string { return m.rivals.Find() })},
+		{Code: "hosts_outside_cluster", After: clusterAfter, Find: n.ofMember(
+			func(m *member) string { return m.recruiter.FindOutsiders() },
+		)},
 		{Code: "prometheus_failing", After: clusterAfter, Find: n.inspect((*monitoring.Inspector).ConfigurationFails)},
 		{Code: "jobs_without_targets", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).EmptyJobs,

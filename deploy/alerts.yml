@@ -48,6 +48,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} responds to {{ $value | humanize }} requests per second with {{ $labels.status }} {{ $labels.code }}"
           runbook: docs/reference/alerts.md#raftmetricsservererrors
+      # Not for backpressure, after which senders retry. The range spans the pauses of a sender that writes every five
+      # minutes, and the sum those of one that changes nodes.
+      - alert: RaftMetricsWritesRejected
+        expr: |-
+          sum by (job, route, code) (rate(raftmetrics_http_requests_total{
+            method="POST",route=~".*/(metrics|write|import|Export)",code!="",code!="series_limit",status!~"408|429|499|5.."
+          }[7m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "writes to {{ $labels.route }} keep being rejected with {{ $labels.code }}; the log names the senders"
+          runbook: docs/reference/alerts.md#raftmetricswritesrejected
 
       # Requests will be rejected, or shards are under-replicated, unless somebody acts.
       - alert: RaftMetricsDiskFilling
@@ -119,6 +131,13 @@ groups:
         annotations:
           summary: "{{ $value }} nodes are unreachable"
           runbook: docs/reference/alerts.md#raftmetricsnodesilent
+      - alert: RaftMetricsHostsOutsideCluster
+        expr: raftmetrics_hosts_outside_cluster > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} configured hosts of {{ $labels.instance }} store their samples in another cluster; GET /health names them"
+          runbook: docs/reference/alerts.md#raftmetricshostsoutsidecluster
       - alert: RaftMetricsDiskFailed
         expr: max by (node) (raftmetrics_disk_failed) > 0
         labels: {severity: warning}

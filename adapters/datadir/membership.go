@@ -61,17 +61,17 @@ func (d *Dir) Identify(nodeID, storageKind string, incarnation uint64) (Identity
 	case stored.Incarnation == 0 || stored.NodeID == "":
 		return Identity{}, corrupt(identityFile, errors.New("a required field is missing"))
 	case stored.NodeID != nodeID:
-		return Identity{}, mismatch("NODE_ID", nodeID, stored.NodeID)
+		return Identity{}, fault.Newf(fault.Invalid, "data_dir_mismatch",
+			"NODE_ID: is %s, but DATA_DIR was made with %s, and a node can change neither its name nor its cluster; "+
+				"to join another node's cluster, start with an empty DATA_DIR (to keep this one's samples, see "+
+				"docs/operations/membership.md#merging-separate-clusters); set NODE_ID=%[2]s only to stay in the "+
+				"present cluster, which empty nodes can join", nodeID, stored.NodeID)
 	case stored.StorageKind != storageKind:
-		return Identity{}, mismatch("STORAGE", storageKind, stored.StorageKind)
+		return Identity{}, fault.Newf(fault.Invalid, "data_dir_mismatch",
+			"STORAGE: is %s, but DATA_DIR was made with %s; expected %[2]s (it can't be changed later), "+
+				"or another DATA_DIR that is empty", storageKind, stored.StorageKind)
 	}
 	return stored, nil
-}
-
-func mismatch(name string, wanted, stored any) error {
-	return fault.Newf(fault.Invalid, "data_dir_mismatch",
-		"%s: is %v, but DATA_DIR was made with %v; expected %v (it can't be changed later), "+
-			"or another DATA_DIR that is empty", name, wanted, stored, stored)
 }
 
 // Membership returns the stored membership and whether there is one.

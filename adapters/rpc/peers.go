@@ -140,13 +140,20 @@ func NewRecruiter(dialer *link.Dialer, key []byte) *Recruiter {
 func (r *Recruiter) Introduce(ctx context.Context, address string) (outbound.Introduction, error) {
 	s, err := r.dialer.Probe(ctx, address, r.key)
 	if err != nil {
-		return outbound.Introduction{}, recruitFault(err)
+		return outbound.Introduction{IsForeign: isForeign(err)}, recruitFault(err)
 	}
 	return outbound.Introduction{
 		Node: s.Node.ID(), Role: s.Node.Role(), Incarnation: s.Node.Incarnation(), Key: s.Node.Key(),
 		ClusterID: s.ClusterID,
 		Settings:  s.Settings,
+		IsCopy:    s.IsCopy,
 	}, nil
+}
+
+// isForeign reports whether a node of another cluster has rejected a probe. Only a single node cannot be adopted.
+func isForeign(err error) bool {
+	r, is := errors.AsType[*link.RejectionError](err)
+	return is && r.Remote && (r.OtherCluster || r.Reason == link.NoAdoption)
 }
 
 // Adopt implements outbound.Recruiter.

@@ -50,7 +50,11 @@ func TestRecruiter(t *testing.T) {
 	dialer := &link.Dialer{Keyring: newRing(t, "control")}
 
 	outsider := rpc.NewRecruiter(dialer, []byte("other"))
-	if _, err := outsider.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unauthenticated {
+	if who, err := outsider.Introduce(
+		t.Context(),
+		address,
+	); fault.KindOf(err) != fault.Unauthenticated ||
+		who.IsForeign {
 		t.Errorf("another secret: %v", err)
 	}
 	r := rpc.NewRecruiter(dialer, []byte("secret"))
@@ -89,6 +93,24 @@ func TestRecruiter(t *testing.T) {
 	if who, err = r.Introduce(t.Context(), address); err != nil || who.ClusterID != "cluster" {
 		t.Errorf("introduction=%+v, %v", who, err)
 	}
+	clone, err := link.NewKeyring(waiting, make([]byte, 32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := clone.Join("another", link.NewClusterKey()); err != nil {
+		t.Fatal(err)
+	}
+	f := func(caller *link.Keyring, secret string, want outbound.Introduction) {
+		t.Helper()
+		got, err := rpc.NewRecruiter(&link.Dialer{Keyring: caller}, []byte(secret)).Introduce(t.Context(), address)
+		if got.IsCopy != want.IsCopy || got.IsForeign != want.IsForeign {
+			t.Errorf("introduction=%+v, %v; want %+v", got, err, want)
+		}
+	}
+	f(ring, "secret", outbound.Introduction{})
+	f(clone, "secret", outbound.Introduction{IsCopy: true})
+	f(dialer.Keyring, "other", outbound.Introduction{})
+	f(clone, "other", outbound.Introduction{IsForeign: true})
 	_ = public.Close()
 	if _, err := r.Introduce(t.Context(), address); fault.KindOf(err) != fault.Unavailable ||
 		fault.From(err).Message() != "no response: connection refused" {

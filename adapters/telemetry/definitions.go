@@ -99,6 +99,7 @@ const (
 	SendingBacklog Metric = "raftmetrics_remote_write_backlog_bytes"
 
 	DiskFailed           Metric = "raftmetrics_disk_failed"
+	HostsOutsideCluster  Metric = "raftmetrics_hosts_outside_cluster"
 	LinksDown            Metric = "raftmetrics_links_down"
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
 	MonitoringDiffers    Metric = "raftmetrics_monitoring_config_differs"
@@ -278,6 +279,12 @@ var definitions = map[Metric]definition{
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},
+		nil,
+	},
+	HostsOutsideCluster: {
+		gauge,
+		"Configured hosts that are in another cluster, or are copies of this node.",
+		nil,
 		nil,
 	},
 	LinksDown:            {gauge, "Nodes that are up but unreachable from this node.", nil, nil},

@@ -64,6 +64,11 @@ type Introduction struct {
 	Key         cluster.NodeKey // by which the node proved its identity
 	ClusterID   string          // "" if no cluster has adopted the node
 	Settings    cluster.Settings
+	// IsCopy is true for a process that is known to run on a copy of this node's data directory.
+	IsCopy bool
+	// IsForeign is the only field that comes with an error: the node lacks the secret, and says that it belongs to
+	// another cluster.
+	IsForeign bool
 }
 
 // At returns the node as a member of the cluster that is reached at address.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +21,11 @@ import (
 // production is a cluster as docs/operations/cluster.md sets it up, with a rule and samples of the metric orders.
 type production struct {
 	*workstation
-	client  *http.Client
-	today   time.Time
-	members []int // the machines that must serve
-	samples int   // that orders must have
+	client   *http.Client
+	today    time.Time
+	members  []int // the machines that must serve
+	samples  int   // that orders must have
+	wasSplit bool  // the machines have been separate clusters
 }
 
 const (
@@ -178,4 +180,21 @@ func (p *production) checkService() {
 	awaitText(p.t, "Drill", func() string { return strings.Join(p.inbox.await(p.t, 1), "") })
 	p.await("raftmetrics status", healthy)
 	p.t.Logf("%d samples through each of the machines %v", p.samples, p.members)
+}
+
+// checkFalseAlarms checks that a procedure looks neither like separate clusters nor like a rejected sender.
+func (p *production) checkFalseAlarms() {
+	alerts := `ALERTS{alertname="RaftMetricsWritesRejected",alertstate="firing"}`
+	if !p.wasSplit {
+		alerts += ` or ALERTS{alertname="RaftMetricsHostsOutsideCluster"}`
+	}
+	p.await("raftmetrics promql 'absent_over_time(("+alerts+")[1h:5s])'", "VALUE 1")
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isLogged := slices.ContainsFunc(p.mu.started, func(process *node.Process) bool {
+		return strings.Contains(process.Log(), "hosts_outside_cluster")
+	})
+	if isLogged != p.wasSplit {
+		p.t.Errorf("a node has logged hosts_outside_cluster: %v, want %v", isLogged, p.wasSplit)
+	}
 }

@@ -60,6 +60,8 @@ var runbooks = map[string]runbook{
 	"Repair a sealed file":      {follow: repairSealedFile, isSingle: true},
 	"Give up damaged days":      {follow: giveUpDays, isSingle: true},
 	"Grow a single node":        {follow: grow, isSingle: true},
+	"Merge three clusters":      {follow: mergeClusters, isSingle: true},
+	"Merge three clones":        {follow: mergeClones, isSingle: true},
 	"Grow to six nodes":         {follow: growToSix},
 	"Workers among controls":    {follow: replaceWorkers, fromRelease: true},
 	"Add a worker":              {follow: addWorker, isSingle: true},
@@ -89,6 +91,7 @@ func (r runbook) test(t *testing.T) {
 	p := newProduction(t, program, machines)
 	r.follow(p)
 	p.checkService()
+	p.checkFalseAlarms()
 }
 
 func renewCertificates(p *production) {
@@ -126,7 +129,8 @@ func rotateToken(p *production) {
 	p.typeStep(steps[0])
 	p.await(fmt.Sprintf(onAll, ""), "")
 	p.run(fmt.Sprintf(onAll, "--token "+old))
-	p.typeStep(steps[1])
+	p.await(steps[1].typed, "db-1 … AUTH_TOKEN admin 2… db-2 … AUTH_TOKEN admin 2… db-3 … next admin 2…")
+	p.typeStep(steps[2])
 	p.await(fmt.Sprintf(onAll, "--token "+old+" 2>&1 | grep '^raftmetrics: .*token'"), "")
 }
 

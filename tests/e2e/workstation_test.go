@@ -37,6 +37,7 @@ type workstation struct {
 	mu struct {
 		sync.Mutex
 		services map[string]*node.Process // by address
+		started  []*node.Process          // including those that have ended
 		flags    []string                 // of every node
 	}
 }
@@ -185,6 +186,7 @@ func (w *workstation) startService(host string) error {
 		return err
 	}
 	w.mu.services[host] = p
+	w.mu.started = append(w.mu.started, p)
 	return fleet.Await(w.t.Context(), listeningMax, func(context.Context) error {
 		conn, err := net.Dial("tcp", net.JoinHostPort(host, w.port))
 		if err != nil {

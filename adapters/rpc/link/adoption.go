@@ -56,6 +56,8 @@ type Status struct {
 	Node      cluster.Node
 	ClusterID string // "" while the node belongs to no cluster
 	Settings  cluster.Settings
+	// IsCopy is true for another process with the caller's own identity. Earlier releases do not name their process.
+	IsCopy bool
 }
 
 // AdoptionOptions allow a node to be adopted.
@@ -138,7 +140,7 @@ func (d *Dialer) requestAdoption(
 		if err := writeMessage(x, adopting, request); err != nil {
 			return Peer{}, err
 		}
-		status, err = x.readStatus()
+		status, err = x.readStatus(d.Keyring)
 		return Peer{Purpose: adoption}, err
 	})
 	if err != nil {
@@ -148,7 +150,7 @@ func (d *Dialer) requestAdoption(
 	return status, nil
 }
 
-func (x *exchange) readStatus() (Status, error) {
+func (x *exchange) readStatus(own *Keyring) (Status, error) {
 	var reply verdict
 	if err := readMessage(x, adopting, &reply); err != nil {
 		return Status{}, err
@@ -157,7 +159,11 @@ func (x *exchange) readStatus() (Status, error) {
 		return Status{}, reply.Rejection.remote()
 	}
 	node, err := reply.node(x.key)
-	return Status{Node: node, ClusterID: reply.ClusterID, Settings: reply.Settings.settings()}, err
+	self := Peer{Node: own.Self(), process: own.process}
+	return Status{
+		Node: node, ClusterID: reply.ClusterID, Settings: reply.Settings.settings(),
+		IsCopy: reply.Process != "" && self.isTwinOf(Peer{Node: node, process: reply.Process}),
+	}, err
 }
 
 // adopt is the server side of an adoption that starts with hello h.
@@ -172,10 +178,13 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	}
 	peer := Peer{ClusterID: h.ClusterID, Node: from, Purpose: adoption}
 	if x.keyOf(h, options.Key) == nil {
-		return peer, Reject(WrongKey,
+		rejection := Reject(WrongKey,
 			"AUTH_TOKEN or CLUSTER_SECRET differs between node %s (%s) and the node that it called; "+
 				"set the same on both. If they are equal, "+
 				"the connection is being intercepted", from.ID(), from.Address())
+		own := s.options.Keyring.ClusterID()
+		rejection.OtherCluster = own != "" && h.ClusterID != "" && own != h.ClusterID
+		return peer, rejection
 	}
 	if err := writeMessage(x, greeting, verdict{Proof: x.proof(options.Key, endServer)}); err != nil {
 		return peer, err
@@ -200,6 +209,7 @@ func (s *Server) adopt(x *exchange, h hello) (Peer, error) {
 	}
 	reply := verdict{Settings: wireSettings(options.Settings)}
 	reply.identity = identityOf(self, s.options.Keyring.ClusterID())
+	reply.Process = x.process
 	if rejection != nil {
 		reply.Rejection = wireRejectionOf(rejectionOf(rejection))
 		s.log.Warn().Err(rejection).Stringer("peer", from.ID()).Str("address", from.Address()).

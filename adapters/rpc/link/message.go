@@ -24,7 +24,7 @@ type identity struct {
 	Role        string `json:"role"`
 	Address     string `json:"address"`
 	Incarnation uint64 `json:"incarnation"`
-	Process     string `json:"process,omitempty"` // not in an adoption
+	Process     string `json:"process,omitempty"` // not in the hello of an adoption
 	Pads        bool   `json:"pads,omitempty"`    // see padding.go
 }
 
@@ -46,16 +46,17 @@ type verdict struct {
 }
 
 type wireRejection struct {
-	Reason  Reason `json:"reason"`
-	Message string `json:"message"`
+	Reason       Reason `json:"reason"`
+	Message      string `json:"message"`
+	OtherCluster bool   `json:"other_cluster,omitempty"`
 }
 
 func (w *wireRejection) remote() *RejectionError {
-	return &RejectionError{Reason: w.Reason, Message: w.Message, Remote: true}
+	return &RejectionError{Reason: w.Reason, Message: w.Message, Remote: true, OtherCluster: w.OtherCluster}
 }
 
 func wireRejectionOf(r *RejectionError) *wireRejection {
-	return &wireRejection{Reason: r.Reason, Message: r.Message}
+	return &wireRejection{Reason: r.Reason, Message: r.Message, OtherCluster: r.OtherCluster}
 }
 
 func identityOf(n cluster.Node, clusterID string) identity {

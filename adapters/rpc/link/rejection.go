@@ -33,6 +33,8 @@ type RejectionError struct {
 	Message string // human-readable advice; holds no secret
 	// Remote is true if the other end rejected the connection. Such a rejection is not authenticated.
 	Remote bool
+	// OtherCluster is true if an adoption has the wrong key, and the ends belong to different clusters.
+	OtherCluster bool
 }
 
 // Reject returns a rejection by this end.

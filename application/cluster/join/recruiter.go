@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/lead"
@@ -30,8 +31,10 @@ const (
 // cluster state already contains. Only the meta group's leader adds new nodes, or new incarnations, to the state.
 type Recruiter struct {
 	RecruiterConfig
-	rejecter *rejecter
-	recheck  map[string]time.Duration // monotonic time until which an address is skipped
+	rejecter  *rejecter
+	recheck   map[string]time.Duration // monotonic time until which an address is skipped
+	found     []string                 // the outsiders of the current round
+	outsiders atomic.Pointer[[]string] // of the last round
 }
 
 // RecruiterConfig is what a Recruiter needs.
@@ -76,6 +79,7 @@ func (r *Recruiter) Round(ctx context.Context) {
 	if state == nil {
 		return
 	}
+	r.found = nil
 	for _, address := range r.targets(state) {
 		if ctx.Err() != nil {
 			return
@@ -84,6 +88,7 @@ func (r *Recruiter) Round(ctx context.Context) {
 			r.Observer.TaskFailed("recruit "+address, err)
 		}
 	}
+	r.outsiders.Store(new(r.found))
 }
 
 // targets returns the configured addresses. The meta group's leader omits live members and adds unreachable ones. Other
@@ -111,7 +116,9 @@ func (r *Recruiter) targets(state *cluster.State) []string {
 // member, and sends that node the reason. Unlike RecruitBy, it must not run concurrently with Round.
 func (r *Recruiter) Recruit(ctx context.Context, address string) error {
 	who, err := r.RecruitBy(ctx, address, r.join)
-	if err == nil && who.ClusterID != "" {
+	if outsider := r.describeOutsider(address, who); outsider != "" {
+		r.found = append(r.found, outsider)
+	} else if err == nil && who.ClusterID != "" {
 		r.recheck[address] = r.Clock.Monotonic() + recheckInterval
 	}
 	return err
@@ -132,8 +139,9 @@ func (r *Recruiter) RecruitBy(ctx context.Context, address string, join Joiner) 
 	if who.ClusterID != "" {
 		if ours := state.Blueprint().ClusterID; who.ClusterID != ours {
 			return who, r.reject(ctx, address, fault.Newf(fault.Conflict, "other_cluster",
-				"node %s at %s belongs to cluster %s, not to %s; empty its data directory to let it join",
-				who.Node, address, who.ClusterID, ours))
+				"node %s at %s belongs to cluster %s, not to %s; only a node with an empty data directory can join, "+
+					"so export its samples first (%s)",
+				who.Node, address, who.ClusterID, ours, mergeGuide))
 		}
 		if known, member := state.Node(who.Node); member && known.Incarnation() == who.Incarnation {
 			r.Locator.Learn(who.Node, address)
