@@ -57,7 +57,7 @@ func TestCommandPresentsClientCertificate(t *testing.T) {
 	authority := certs.New(t, "authority", expires, nil)
 	own, stranger := certs.New(t, "client", expires, authority), certs.New(t, "stranger", expires, nil)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, `{"peer":"`+r.TLS.PeerCertificates[0].Subject.CommonName+`"}`)
+		_, _ = io.WriteString(w, `{"metrics":[],"peer":"`+r.TLS.PeerCertificates[0].Subject.CommonName+`"}`)
 	}))
 	var certificate https.Certificate
 	files := https.Files{Certificate: authority.Certificate, Key: authority.Key, ClientCA: authority.Certificate}

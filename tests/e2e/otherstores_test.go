@@ -74,7 +74,7 @@ func newOldStore(t *testing.T, heading string) *oldStore {
 	s.old = node.NewClient("http://"+s.address, 1)
 	t.Cleanup(s.old.Close)
 	s.ours = connect(t, start(t, t.TempDir(), "PORT="+s.port, "SHARDS=2"))
-	s.environment = append(s.environment, "TZ=Australia/Sydney")
+	s.environment = append(s.environment, "TZ=SUMMER-1DST,0/0,J365/25") // jq 1.6 misreads times under DST
 	return s
 }
 

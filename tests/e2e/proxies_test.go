@@ -18,10 +18,11 @@ import (
 var (
 	// changingCommands succeed in this order on a single node.
 	changingCommands = []string{
-		"write m=1 host=a", "import m.csv", "rules set r r.yml --history 1h", "rules rm r", "rules add-host-alerts",
+		"write m=1 host=a", "import m.csv", "rules set r r.yml --history 1h", "demo", "rules rm r",
 		"monitor", "monitor --off", "dashboards import d.json", "dashboards rm d", "retention set 30d --yes",
 		"retention set --size 100GiB --yes", "rebalance", "flush", "backup create --incremental backups",
-		"sql SELECT(1)", "rm --tag host=a --yes", "rm m --yes", "demo", "demo --remove", "archive set off",
+		"sql SELECT(1)", "rm --tag host=a --yes", "rm m --yes", "demo --remove", "archive set off",
+		"rules add-host-alerts",
 	}
 	// otherChangingCommands need more than that.
 	otherChangingCommands = []string{
@@ -85,7 +86,7 @@ func TestCommandsBelieveOnlyTheNode(t *testing.T) {
 	const foreign = "is not the API's"
 	changing := slices.Concat(changingCommands, otherChangingCommands)
 	all := slices.Concat(changing, readingCommands)
-	f(redirect(http.StatusTemporaryRedirect), changingCommands[:3], 0, "")
+	f(redirect(http.StatusTemporaryRedirect), changingCommands[:4], 0, "")
 	f(redirect(http.StatusMovedPermanently), changing, 1, "a redirect (301) to "+target.String())
 	f(firewall, append(changing, "export m", "export m -o csv", "backup create b.tar"), 1, foreign)
 	f(login, readingCommands, 1, foreign)

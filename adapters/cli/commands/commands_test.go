@@ -101,7 +101,7 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 "shards":[{"leader":"a","replicas":[{"node":"a","lag":0},{"node":"b","lag":7}]},{"leader":null,"replicas":[{"node":"a"}]}]}`
 
 func TestStatus(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"GET /health": `{"status":"healthy"}`, "GET /cluster": clusterJSON}}
+	f := &fake{t: t, results: map[string]string{"GET /health": `{"node_id":"a","status":"healthy"}`, "GET /cluster": clusterJSON}}
 	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE        VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
@@ -114,14 +114,14 @@ b     worker   unreachable           b:1           1      0    7          -  -`
 	f.expect("node ls -o csv", 0, `node,role,state,version,address,copies,leads,lag,disk_free,clock
 a,control,alive,v1,a:1,2,1,0,1610612736,-3
 b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
-	f.results["GET /health"] = `503 {"status":"degraded","problems":[{"code":"disk_full","message":"the disk is ` +
+	f.results["GET /health"] = `503 {"node_id":"a","status":"degraded","problems":[{"code":"disk_full","message":"the disk is ` +
 		`full","since":"2026-01-02T03:04:05Z"}]}`
 	f.expect("status", 1, "the cluster is degraded", "GET /health", "GET /cluster")
 	if _, out, _ := f.run("status", "--output", "table"); !strings.Contains(out,
 		"since 2026-01-02 03:04: the disk is full (docs/reference/health.md#disk_full)") {
 		t.Errorf("no problem in %s", out)
 	}
-	f.results["GET /health"] = `{"status":"degraded","problems":[{"code":"under_replicated","message":"too few"},` +
+	f.results["GET /health"] = `{"node_id":"a","status":"degraded","problems":[{"code":"under_replicated","message":"too few"},` +
 		`{"code":"nodes_silent","message":"b is down"}]}`
 	_, out, _ := f.run("status", "--output", "table")
 	if above, below, _ := strings.Cut(out, "NODE"); !strings.Contains(above, "b is down") ||
@@ -132,7 +132,7 @@ b,worker,silent,,b:1,1,0,7,,`, "GET /cluster")
 
 func TestStatusShowsSealedFiles(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
-		"GET /health": `{"status":"healthy"}`,
+		"GET /health": `{"node_id":"a","status":"healthy"}`,
 		"GET /cluster": `{"nodes":[{"id":"a","version":"v1","sealed":{"files":2,"bytes":4096,"scrubbed_bytes":1024,
 			"seal_backlog_bytes":2048,"erase_backlog_bytes":3072}},{"id":"b","version":"v1"}]}`,
 	}}
@@ -171,7 +171,7 @@ func TestStatusCoversAllNodes(t *testing.T) {
 
 func TestStatusOfAWaitingNode(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
-		"GET /health":  `503 {"status":"starting","message":"a is starting: it waits for b"}`,
+		"GET /health":  `503 {"node_id":"a","status":"starting","message":"a is starting: it waits for b"}`,
 		"GET /cluster": `503 {"error":{"code":"starting","message":"the node is starting"}}`,
 	}}
 	f.expect("status", 1, "it waits for b", "GET /health", "GET /cluster")
@@ -228,7 +228,7 @@ func TestSQL(t *testing.T) {
 
 func TestWriteAndRemove(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
-		"POST /metrics": `{"stored":1}`, "GET /health": `{"time":"2026-01-02T03:04:05Z"}`,
+		"POST /metrics": `{"stored":1}`, "GET /health": `{"node_id":"a","time":"2026-01-02T03:04:05Z"}`,
 	}}
 	f.expect("write a=b=7.5 host=web=1", 0, "stored a=b=7.5 host=web=1",
 		`POST /metrics {"metric_name":"a=b","value":7.5,"tags":{"host":"web=1"}}`)
@@ -249,7 +249,7 @@ func TestWriteAndRemove(t *testing.T) {
 // before anything is deleted, and that exactly this range is deleted.
 func TestRemovePrintsRangeAndCount(t *testing.T) {
 	f := &fake{t: t, header: http.Header{"X-Raftmetrics-Deleted": {"7"}}, results: map[string]string{
-		"GET /health":           `{"time":"2026-01-02T03:04:05Z"}`,
+		"GET /health":           `{"node_id":"a","time":"2026-01-02T03:04:05Z"}`,
 		"GET /aggregate":        `{"aggregations":{"count":6}}`,
 		"GET /samples":          `{"metric_name":"a/b","value":1,"timestamp":"2023-01-01T00:00:00Z"}`,
 		"GET /metrics/a%2Fb":    `{"metric_name":"a/b","value":3,"timestamp":"2027-01-01T00:00:00Z"}`,
@@ -332,9 +332,9 @@ func TestLists(t *testing.T) {
 	f.expect("ls series --limit 2 -o csv", 0, "metric,az,host\ncpu,,a\ncpu,x,", "GET /series?limit=2&list=series")
 	f.results["GET /series/top"] = `{"metrics":[{"metric_name":"cpu","series":7}]}`
 	f.expect("ls --top -o table", 0, "METRIC  SERIES\ncpu          7", "GET /series/top?by=metric")
-	f.results["GET /series/top"] = `{"values":[{"value":"node","series":7}],"exact":true}`
+	f.results["GET /series/top"] = `{"truncated":false,"values":[{"value":"node","series":7}],"exact":true}`
 	f.expect("ls --top --key job -o csv", 0, "value,series\nnode,7", "GET /series/top?by=value&key=job")
-	f.results["GET /series/top"] = `{"tags":[{"tag":"host","values":50,"exact":true,"values_per_shard":7}]}`
+	f.results["GET /series/top"] = `{"truncated":false,"tags":[{"tag":"host","values":50,"exact":true,"values_per_shard":7}]}`
 	f.expect("ls tags --top -o csv", 0, "tag,values_per_shard,values\nhost,7,50", "GET /series/top?by=tag")
 	f.expect("ls --top --from -1h", 2, "does not go with --top")
 	f.expect("ls nodes", 2, "metrics, tags or series")
@@ -362,8 +362,8 @@ func TestNodeRemovalNamesTheDaysOverTheSizeLimit(t *testing.T) {
 			t.Errorf("exit code %d and %q, want %q", code, errs, want)
 		}
 	}
-	says(`{"over_size":{"first":"2026-01-01","last":"2026-01-08"}}`, "from 2026-01-01 to 2026-01-08 no longer fit")
-	says(`{"estimated":true}`, "may no longer fit")
+	says(`{"samples":0,"over_size":{"first":"2026-01-01","last":"2026-01-08"}}`, "from 2026-01-01 to 2026-01-08 no longer fit")
+	says(`{"samples":0,"estimated":true}`, "may no longer fit")
 	says(`400 {}`, "are unknown")
 }
 
@@ -395,7 +395,7 @@ func TestRetentionNamesRemovedRules(t *testing.T) {
 	server := &fake{t: t, results: map[string]string{
 		"GET /cluster/retention":          `{"default":"30d","rules":[{"metric":"billing_*","keep":"0"}]}`,
 		"POST /cluster/retention/preview": `{"exact":true}`,
-		"PUT /cluster/retention":          `{}`,
+		"PUT /cluster/retention":          `{"default":"14d"}`,
 	}}
 	f := func(args string, want bool) {
 		t.Helper()
@@ -468,7 +468,7 @@ METRICS  KEPT FOR  FROM                  BEFORE                SAMPLES
 *        1h        2026-01-02T02:00:00Z  2026-03-04T04:00:00Z        7
 Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+"}")
 	f.expect("verify", 1, "some did not respond", "GET /cluster/verify?timeout=15m0s")
-	f.results["GET /cluster/verify"] = `{"result":"incomplete","timed_out":true}`
+	f.results["GET /cluster/verify"] = `{"equal":false,"result":"incomplete","timed_out":true}`
 	f.expect(
 		"verify --timeout 2h",
 		1,
@@ -549,6 +549,7 @@ func TestExportPaginates(t *testing.T) {
 			names = slices.DeleteFunc(names, func(name string) bool { return !selectors[0].Matches(name) })
 			_ = json.NewEncoder(w).Encode(map[string]any{"data": names[:min(listedMax, len(names))]})
 		case "/samples":
+			w.Header().Set("Content-Type", "application/x-ndjson")
 			first := 0
 			if q.Has("limit") {
 				first, _ = strconv.Atoi(q.Get("cursor"))
@@ -634,7 +635,7 @@ func TestMissingNames(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate":         `{"aggregations":{"avg":null,"count":0}}`,
 		"GET /series":            `{"metrics":["cpu_usage","mem"],"tag_keys":["host","zone"],"tag_values":["web-1","db"],"truncated":false}`,
-		"GET /metrics/cpu_usage": `{"timestamp":"2025-01-02T03:04:05Z"}`,
+		"GET /metrics/cpu_usage": `{"metric_name":"cpu_usage","timestamp":"2025-01-02T03:04:05Z"}`,
 	}}
 	for line, want := range map[string]string{
 		"query cpu_usage --tag host=wbe-1 -o json": "no series of cpu_usage has the tag host=wbe-1; " +

@@ -8,7 +8,7 @@ import (
 func TestDemo(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /series": `{"metrics":["cpu","demo_network_in"]}`, "DELETE /metrics/demo_network_in": "204 ",
-		"GET /health": `{"time":"2026-01-02T03:04:05Z"}`, "POST /metrics": `{"stored":1}`,
+		"GET /health": `{"node_id":"a","time":"2026-01-02T03:04:05Z"}`, "POST /metrics": `{"stored":1}`,
 	}}
 	code, out, errs := f.run("demo")
 	if code != 0 || !strings.Contains(out, "Stored 28922 samples: two weeks of 7 real servers") ||

@@ -35,7 +35,7 @@ func blockOf(t *testing.T, series ...string) string {
 
 func TestOpenMetricsExport(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
-		"GET /series": `{"metrics":["m"]}`, "GET /health": `{"time":"1970-01-01T00:00:00.001Z"}`,
+		"GET /series": `{"metrics":["m"]}`, "GET /health": `{"node_id":"a","time":"1970-01-01T00:00:00.001Z"}`,
 		"GET /aggregate": `{"aggregations":{"count":3}}`,
 		"GET /api/v1/query": `{"warnings":["ties"],"data":{"result":[
 {"metric":{"__name__":"m","le":"1"},"values":[[2,"NaN"]],"histograms":[[3,{}]]},

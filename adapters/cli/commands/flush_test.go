@@ -46,6 +46,10 @@ func (f *flushServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for _, backlog := range attempt.backlogs {
 		f.polled <- backlog
 	}
+	if attempt.status == http.StatusOK {
+		_, _ = fmt.Fprint(w, `{"flushed":true}`)
+		return
+	}
 	w.WriteHeader(attempt.status)
 	codes := map[int]string{http.StatusServiceUnavailable: "not_flushed", http.StatusGatewayTimeout: "timeout"}
 	_, _ = fmt.Fprintf(w, `{"error":{"code":%q,"message":"not done"}}`, codes[attempt.status])

@@ -59,19 +59,24 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 	switch r.URL.Path {
 	case archivePath:
-		_ = json.NewEncoder(w).Encode(map[string]any{"closed_before": s.closedBefore, "dropped_before": s.closedBefore})
+		_ = json.NewEncoder(w).Encode(map[string]any{
+			"role": "writer", "closed_before": s.closedBefore, "dropped_before": s.closedBefore,
+		})
 	case "/api/v1/targets":
 		_, _ = io.WriteString(w, `{"data":{"activeTargets":[]}}`)
 	case "/series":
 		if s.archiveDown && !r.URL.Query().Has("from") {
 			http.Error(w, `{"error":{"code":"object_store","message":"it is down"}}`, http.StatusServiceUnavailable)
+			return
 		}
+		_, _ = io.WriteString(w, `{"truncated":false}`)
 	case "/samples":
+		w.Header().Set("Content-Type", "application/vnd.raftmetrics.samples")
 		_, _ = io.WriteString(w, native.Magic+native.End)
 	case "/cluster/retention":
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short*","keep":"30d"}]}`)
 	case "/health":
-		_, _ = io.WriteString(w, `{"time":"2026-02-01T00:30:00Z"}`)
+		_, _ = io.WriteString(w, `{"node_id":"a","time":"2026-02-01T00:30:00Z"}`)
 	case "/import":
 		if s.respond != nil {
 			s.respond(w, r)
@@ -192,7 +197,7 @@ func TestImportReportsTheResponse(t *testing.T) {
 	f(0, "stored 0 of 1 sample of m in 1 series; 1 were stored already", []int{200}, `{"present":1}`)
 	f(0, "stored 1 sample of m in 1 series; 1 may have been stored already", []int{503, 200}, `{"present":1}`)
 	f(1, "not stored: 1 sample; first error: too many", []int{200},
-		`{"rejected":1,"rejection":{"code":"series_limit","message":"too many"}}`)
+		`{"stored":0,"rejected":1,"rejection":{"code":"series_limit","message":"too many"}}`)
 	f(1, "upgrade it", []int{404}, `{"error":{"code":"route_not_found"}}`)
 }
 

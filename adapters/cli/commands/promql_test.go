@@ -10,7 +10,7 @@ func TestPromQL(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"POST /api/v1/query": `{"status":"success","data":{"resultType":"vector","result":[
 {"metric":{"__name__":"cpu","host":"a"},"value":[1.5,"2.5"]},{"metric":{"host":"b"},"value":[1.5,"+Inf"]},{"metric":{"zone":"c"},"histogram":[1.5,{"count":"3","sum":"4.5","buckets":[]}]}]}}`,
-		"GET /health": `{"time":"2026-01-02T03:04:05Z"}`,
+		"GET /health": `{"node_id":"a","time":"2026-01-02T03:04:05Z"}`,
 	}}
 	f.expect("promql up", 0, f.results["POST /api/v1/query"], now+"query=up")
 	f.expect("promql up -o csv", 0, "metric,host,zone,value\ncpu,a,,2.5\n,b,,+Inf\n,,c,\"histogram: count 3, sum 4.5\"",

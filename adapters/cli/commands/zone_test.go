@@ -10,11 +10,11 @@ func TestBothZoneFlagsWorkEverywhere(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{
 		"GET /aggregate":     `{"aggregations":{"count":0}}`,
 		"GET /series":        `{"metrics":["m"],"series":[{"metric_name":"m"}]}`,
-		"GET /samples":       "",
-		"GET /metrics/m":     "{}",
-		"DELETE /metrics/m":  "{}",
-		"POST /metrics":      "{}",
-		"POST /api/v1/query": "{}",
+		"GET /samples":       `{"metric_name":"m"}`,
+		"GET /metrics/m":     `{"metric_name":"m"}`,
+		"DELETE /metrics/m":  `{"selectors":[{}]}`,
+		"POST /metrics":      `{"stored":1}`,
+		"POST /api/v1/query": `{"data":{}}`,
 	}}
 	for _, flag := range []string{"--timezone", "--time-zone"} {
 		for line, want := range map[string]string{

@@ -35,6 +35,7 @@ func serveSettings(t *testing.T, settings shown) *server {
 		}
 		_ = json.NewEncoder(w).Encode(section{
 			"status": "success", "data": data[r.URL.Path], "problems": []shown{{"code": settings["problem"]}},
+			"node_id": "a",
 		})
 	}))
 	t.Cleanup(mock.Close)

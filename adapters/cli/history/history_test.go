@@ -52,7 +52,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case "/cluster/retention":
 		_, _ = io.WriteString(w, `{"default":"0","rules":[{"metric":"short","keep":"1h"}]}`)
 	case "/health":
-		_, _ = fmt.Fprintf(w, `{"time":%q}`, cmp.Or(r.now, time.Unix(8*3600, 0)).Format(time.RFC3339))
+		_, _ = fmt.Fprintf(w, `{"node_id":"a","time":%q}`, cmp.Or(r.now, time.Unix(8*3600, 0)).Format(time.RFC3339))
 	case "/api/v1/label/__name__/values":
 		if request.FormValue("start") == "" { // That needs the whole archive.
 			w.WriteHeader(http.StatusInternalServerError)
@@ -180,7 +180,7 @@ func TestImportOfPrometheusData(t *testing.T) {
 		t.Errorf("the stale marker is %x", got)
 	}
 	r.mu.respond = func(int) string {
-		return `{"rejected":7,"rejection":{"code":"series_limit","message":"too many series"}}`
+		return `{"stored":0,"rejected":7,"rejection":{"code":"series_limit","message":"too many series"}}`
 	}
 	f("", "can't be stored; first error: too many series", 540)
 	// The second part fails.

@@ -84,6 +84,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 			s.add(one.Name+one.Tags["series"], one.Value)
 		}
+		respond(`{"stored":1}`)
 	case "/api/v1/query":
 		selector, all := strings.CutSuffix(q.Get("query"), "[60000ms]")
 		numbers := s.series[strings.NewReplacer(`{series="`, "", `"}`, "").Replace(selector)]
@@ -98,10 +99,12 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/aggregate":
 		respond(`{"aggregations":{"max":%d}}`, slices.Max(append([]int{0}, keyed...)))
 	case "/samples":
+		w.Header().Set("Content-Type", "application/x-ndjson")
 		for _, n := range keyed {
 			respond("{\"value\":%d}\n", n)
 		}
 	default: // a removal
+		w.WriteHeader(http.StatusNoContent)
 		s.series = map[string][]int{}
 	}
 }
