@@ -41,17 +41,24 @@ func merge(p *production, problem string) {
 		p.await("raftmetrics promql raftmetrics_hosts_outside_cluster --server "+url, " 2")
 		p.writeLines(number, fmt.Sprintf("orders,shop=0 value=1 %d", p.daysAgo(1)+int64(number)))
 		p.samples++
-		p.run(fmt.Sprintf("raftmetrics write simultaneous=%d --time %d --server %s", number, p.daysAgo(1), url))
+		p.run(fmt.Sprintf("for m in clicks=1 sales=%d; do raftmetrics write $m --time %d --server %s; done",
+			number, p.daysAgo(1), url))
+		// Each machine has read a counter at slightly different moments.
+		p.writeLines(number, fmt.Sprintf("scraped value=%d %d\nscraped value=%d %d",
+			1000-number, p.daysAgo(1), 1100-number, p.daysAgo(1)+15))
 	}
 	steps := stepsOf(section(p.t, membershipGuide, "Merging separate clusters"))
-	p.typeStep(steps[0])
+	p.await(steps[0].typed, "") // A scheduled backup, here every ten seconds, can make a manual one fail.
 	p.run("mv 10.0.0.2.native whole")
 	p.write(p.t, "replace.sh", p.names.Replace(steps[2].typed))
 	for _, export := range []string{"true", "touch 10.0.0.2.native", "head -c 500 whole > 10.0.0.2.native"} {
 		p.run(export + "; if bash replace.sh; then false; fi; ssh root@10.0.0.2 test ! -e /var/lib/raftmetrics.old")
 	}
-	for _, step := range steps {
+	p.run("mv whole 10.0.0.2.native")
+	for _, step := range steps[1:] {
 		p.typeStep(step)
 	}
-	p.await("raftmetrics query simultaneous --agg count,sum -o csv", "count,sum 3,6")
+	p.await("raftmetrics query scraped --agg count,increase -o csv", "count,increase 2,100")
+	p.await("raftmetrics query clicks --agg count -o csv", "count 3")
+	p.await("raftmetrics query sales --agg count,sum -o csv", "count,sum 3,6")
 }
