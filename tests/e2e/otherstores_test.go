@@ -34,6 +34,14 @@ func TestOtherStores(t *testing.T) {
 		do(t, s.old, http.StatusOK, http.MethodPost, "/query?q=CREATE+DATABASE+telegraf", "")
 		s.send()
 		s.migrate()
+		do(t, s.old, http.StatusOK, http.MethodPost,
+			"/query?q=CREATE+RETENTION+POLICY+yearly+ON+telegraf+DURATION+INF+REPLICATION+1", "")
+		do(t, s.old, http.StatusNoContent, http.MethodPost, "/write?db=telegraf&rp=yearly&precision=s",
+			"summary value=1 1764239400")
+		s.typeBatch([]example{{
+			typed:   "policy=yearly bash -e steps.sh && sh compare-totals.sh\n",
+			printed: "policy yearly needs … 1 of 1 metrics agree all totals agree",
+		}})
 	})
 	t.Run("VictoriaMetrics", func(t *testing.T) {
 		s := newOldStore(t, "VictoriaMetrics")
