@@ -147,6 +147,8 @@ func TestOnlyLastingRejectionsFire(t *testing.T) {
 	f("/write", 401, "unauthenticated", steady, 1)
 	f("/api/v1/write", 400, "timestamp_expired", "1x4 2x4 3x4 4x4 5x4 6x4", 1)
 	f("/v1/metrics", 200, "series_not_allowed", steady, 1)
+	f("none", 404, "route_not_found", steady, 1)
+	f("none", 401, "unauthenticated", steady, 0)
 	f("/metrics", 400, "invalid_json", "1+100x5 501x20", 0)
 	f("/metrics", 201, "", steady, 0)
 	f("/metrics", 429, "token_samples", steady, 0)

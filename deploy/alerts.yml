@@ -54,7 +54,7 @@ groups:
         expr: |-
           sum by (job, route, code) (rate(raftmetrics_http_requests_total{
             method="POST",route=~".*/(metrics|write|import|Export)",code!="",code!="series_limit",status!~"408|429|499|5.."
-          }[7m])) > 0
+          }[7m]) or rate(raftmetrics_http_requests_total{method="POST",code="route_not_found"}[7m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -26,7 +26,7 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	slow := slowAfter > 0 && duration >= slowAfter
 	logger, reason := &s.config.Logger, ""
 	sender := ""
-	if isSendersFault(x) && isWrite(found, r.Method) {
+	if isSendersFault(x) && (isWrite(found, r.Method) || isMisdirected(x, r)) {
 		sender = s.senders.name(x, r)
 	}
 	switch {

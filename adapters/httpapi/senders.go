@@ -51,3 +51,8 @@ func (s *rejectedSenders) name(x *response.Exchange, r *http.Request) string {
 func isSendersFault(x *response.Exchange) bool {
 	return x.Fault != nil && x.Status < response.StatusClientClosedRequest && !response.IsOverload(x.Fault)
 }
+
+// isMisdirected reports whether a request may be a write to a wrong path. Scanners have no token.
+func isMisdirected(x *response.Exchange, r *http.Request) bool {
+	return x.Authenticated && x.Route == routeNone && r.Method == http.MethodPost
+}

@@ -36,6 +36,8 @@ func TestEachRejectedSenderIsNamed(t *testing.T) {
 		time.Sleep(namedSendersPeriod)
 		send("192.0.2.1:1", "")
 		f(`"sender":"192.0.2.1"`, 2)
+		rg.do(request("POST", "/api/v1/push", ""))
+		f(`"sender":"192.0.2.1"`, 3)
 	})
 }
 
@@ -50,10 +52,9 @@ func TestTokensShowOnlyAllowedUse(t *testing.T) {
 		time.Sleep(time.Minute)
 		rg.do(request("GET", "/tokens", "", "Authorization", "Bearer old-token"))
 		rg.do(request("GET", "/health", "", "Authorization", "Bearer new-token"))
-		const want = `{"name":"a","line":1,"scopes":"read"},` +
-			`{"name":"a","line":2,"scopes":"read","last_used":"2000-01-01T00:01:00Z"}]`
-		if got := rg.do(request("GET", "/tokens", "")).Body.String(); !strings.Contains(got, want) {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		var tr transcript
+		r := request("GET", "/tokens", "")
+		tr.add(r, "", rg.do(r))
+		golden(t, "tokens.txt", tr.String())
 	})
 }

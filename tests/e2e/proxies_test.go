@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
@@ -22,7 +24,7 @@ var (
 		"monitor", "monitor --off", "dashboards import d.json", "dashboards rm d", "retention set 30d --yes",
 		"retention set --size 100GiB --yes", "rebalance", "flush", "backup create --incremental backups",
 		"sql SELECT(1)", "rm --tag host=a --yes", "rm m --yes", "demo --remove", "archive set off",
-		"rules add-host-alerts",
+		"rules add-host-alerts", "retention confirm --yes",
 	}
 	// otherChangingCommands need more than that.
 	otherChangingCommands = []string{
@@ -33,7 +35,7 @@ var (
 	readingCommands = []string{
 		"export m", "export m --tag host=none", "export m -o csv", "export m -o parquet", "export --all -o native",
 		"export m -o openmetrics", "export --silences", "backup create b.tar", "verify", "health", "tokens",
-		"rules show r", "retention confirm --yes", // which finds nothing to change
+		"rules show r",
 	}
 )
 
@@ -42,7 +44,7 @@ func TestCommandsBelieveOnlyTheNode(t *testing.T) {
 	nodetest.Long(t)
 	t.Parallel()
 	m := newMachine(t)
-	m.write(t, "m.csv", "time,m\n2025-11-27,1\n")
+	m.write(t, "m.csv", fmt.Sprintf("time,m\n%d,1\n", time.Now().Unix()))
 	m.write(t, "r.yml", "groups: [{name: g, rules: [{record: r, expr: m}]}]")
 	m.write(t, "d.json", `{"title":"d","panels":[{"type":"timeseries","targets":[{"expr":"m"}]}]}`)
 	target, err := url.Parse(start(t, t.TempDir(), "SHARDS=1").URL)

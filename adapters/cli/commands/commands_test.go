@@ -101,7 +101,10 @@ const clusterJSON = `{"retention":{"default":"30d","rules":[]},"nodes":[
 "shards":[{"leader":"a","replicas":[{"node":"a","lag":0},{"node":"b","lag":7}]},{"leader":null,"replicas":[{"node":"a"}]}]}`
 
 func TestStatus(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"GET /health": `{"node_id":"a","status":"healthy"}`, "GET /cluster": clusterJSON}}
+	f := &fake{
+		t:       t,
+		results: map[string]string{"GET /health": `{"node_id":"a","status":"healthy"}`, "GET /cluster": clusterJSON},
+	}
 	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE        VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
@@ -362,7 +365,10 @@ func TestNodeRemovalNamesTheDaysOverTheSizeLimit(t *testing.T) {
 			t.Errorf("exit code %d and %q, want %q", code, errs, want)
 		}
 	}
-	says(`{"samples":0,"over_size":{"first":"2026-01-01","last":"2026-01-08"}}`, "from 2026-01-01 to 2026-01-08 no longer fit")
+	says(
+		`{"samples":0,"over_size":{"first":"2026-01-01","last":"2026-01-08"}}`,
+		"from 2026-01-01 to 2026-01-08 no longer fit",
+	)
 	says(`{"samples":0,"estimated":true}`, "may no longer fit")
 	says(`400 {}`, "are unknown")
 }

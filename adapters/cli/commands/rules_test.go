@@ -57,7 +57,10 @@ func TestRules(t *testing.T) {
 func TestAddHostAlerts(t *testing.T) {
 	const get, put = "GET /rules/host-alerts", "PUT /rules/host-alerts"
 	upload := put + " " + strings.TrimSpace(hostalerts.Rules)
-	f := &fake{t: t, results: map[string]string{get: `404 {"error":{"code":"not_found","message":"none"}}`, put: `{"groups":[]}`}}
+	f := &fake{
+		t:       t,
+		results: map[string]string{get: `404 {"error":{"code":"not_found","message":"none"}}`, put: `{"groups":[]}`},
+	}
 	count := "GET /api/v1/query?query=" + url.QueryEscape(hostalerts.Watched)
 	const stored = "stored the rule file host-alerts; `raftmetrics alerts test` shows who gets the alerts"
 	for hosts, want := range map[string]string{"": "no host until", "{},{}": "2 hosts"} {
