@@ -98,8 +98,8 @@ func (s *oldStore) send() {
 	start := time.Now().Add(-time.Hour).Truncate(time.Second).Add(123_456_789)
 	agent := func(line string, switchesAt int, delay time.Duration) {
 		var lines []string
-		for i := range time.Duration(100) {
-			lines = append(lines, fmt.Sprint(line, " ", start.Add(i*30*time.Second+delay).UnixNano()))
+		for i := range 100 {
+			lines = append(lines, fmt.Sprint(line, " ", start.Add(time.Duration(i)*30*time.Second+delay).UnixNano()))
 		}
 		s.post(s.old, lines...)
 		if switchesAt < len(lines) {
