@@ -32,9 +32,12 @@ func configureSocket(c net.Conn) {
 		return
 	}
 	_ = t.SetKeepAliveConfig(keepAlive())
+	withSocket(t, func(fd int) { _ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytesMax) })
+}
+
+// withSocket calls use with the connection's descriptor, unless it is closed.
+func withSocket(t *net.TCPConn, use func(fd int)) {
 	if raw, err := t.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) {
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytesMax)
-		})
+		_ = raw.Control(func(fd uintptr) { use(int(fd)) })
 	}
 }

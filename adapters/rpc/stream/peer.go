@@ -117,9 +117,10 @@ func (p *peer) connect(ctx context.Context) error {
 		p.logged = ""
 		p.t.config.Log.Info().Stringer("peer", p.node).Msg("sending Raft messages to the node again")
 	}
-	for i, l := range []*lane{p.control, p.entries} {
-		s := newSender(l, conns[i])
-		l.signal() // the message that triggered this attempt may be queued
+	control, entries := newSender(p.control, conns[0]), newSender(p.entries, conns[1])
+	control.sibling, _ = conns[1].(stallReporter)
+	for _, s := range []*sender{control, entries} {
+		s.lane.signal() // the message that triggered this attempt may be queued
 		work.Go(func() { fail(s.run(ctx)) })
 		work.Go(func() { fail(s.readPongs()) })
 	}

@@ -1,7 +1,9 @@
 package stream_test
 
 import (
+	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // narrowConn reads a megabit a second, in virtual time.
@@ -58,6 +61,34 @@ func TestConfirmationFlushesDelayedEntries(t *testing.T) {
 		synctest.Wait()
 		if len(s.got) != 2 {
 			t.Errorf("%d messages have arrived, want 2", len(s.got))
+		}
+	})
+}
+
+type stallingConn struct {
+	net.Conn
+	stalled *atomic.Bool
+}
+
+func (c stallingConn) IsStalled() bool { return c.stalled.Load() }
+
+func TestHeartbeatsPauseWhileNoEntriesArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSink(t)
+		dial := s.dialPipe(t)
+		var stalled atomic.Bool
+		stalled.Store(true)
+		a := start(t, stream.Config{Dial: func(ctx context.Context, node cluster.NodeID) (net.Conn, error) {
+			conn, err := dial(ctx, node)
+			return stallingConn{conn, &stalled}, err
+		}})
+		send(a, controlMessage(raftpb.MsgHeartbeat))
+		for want := range 2 {
+			time.Sleep(time.Second) // virtual
+			if len(s.got) != want {
+				t.Errorf("stalled=%v: %d heartbeats, want %d", stalled.Load(), len(s.got), want)
+			}
+			stalled.Store(false)
 		}
 	})
 }

@@ -22,6 +22,12 @@ const (
 	bufferedBytesMax = 4 << 20
 )
 
+// stallPoll is how often a paused sender checks whether it may continue.
+const stallPoll = 20 * time.Millisecond
+
+// stallReporter is a connection that knows when none of its packets arrive, as a link.Conn does on Linux.
+type stallReporter interface{ IsStalled() bool }
+
 // sender is the writing end of one connection.
 type sender struct {
 	lane     *lane
@@ -33,6 +39,8 @@ type sender struct {
 	pinged   time.Time
 	unpinged int         // bytes of messages since the last ping
 	awaiting atomic.Bool // the last ping has no pong yet
+	// sibling, if not nil, is another connection during whose stalls this one sends no messages.
+	sibling stallReporter
 }
 
 func newSender(l *lane, conn net.Conn) *sender {
@@ -75,6 +83,10 @@ func (s *sender) keepAlive() error {
 
 // drain sends the queue in frames. It stops after framesPerDrainMax, so that a late pong is noticed.
 func (s *sender) drain() error {
+	if s.sibling != nil && s.sibling.IsStalled() {
+		s.lane.delayTimer.Reset(stallPoll)
+		return nil
+	}
 	for range framesPerDrainMax {
 		var left int
 		s.batch, left = s.lane.take(s.batch)
