@@ -15,8 +15,8 @@ func TestTakeoverRestoresAllOrNothing(t *testing.T) {
 		t.Helper()
 		inSite(t, 10*time.Second, func(s *site) {
 			t := s.t
-			s.lead()
 			last, now := s.evaluators[0].Local()[0].LastEvaluation, time.Now()
+			s.lead()
 			s.set(func() {
 				s.mu.ends = last.Add(time.Second)
 				s.mu.fail = func(request any) error {
