@@ -80,13 +80,15 @@ func (t *refreshTrial) measure(ctx context.Context) error {
 		{"ingest", t.ingest}, {"rule", t.evaluateRule}, {"first-loads", t.loadFirst}, {"refreshes", t.refresh},
 	} {
 		began := time.Now()
-		var peaks []func() int64
+		var peaks, residentPeaks []func() int64
 		for _, s := range t.systems {
 			peaks = append(peaks, watchHighest(ctx, 4*memoryPoll, s.anonymous))
+			residentPeaks = append(residentPeaks, watchHighest(ctx, 4*memoryPoll, s.residentWithChildren))
 		}
 		err := t.profiled(ctx, t.name+"."+phase.name, t.systems, func() error { return phase.run(ctx) })
 		for i, peak := range peaks {
 			t.note(phase.name+": peak anonymous MiB", i, float64(peak()/mebi))
+			t.note(phase.name+": peak RSS MiB", i, float64(residentPeaks[i]()/mebi))
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", phase.name, err)
