@@ -30,6 +30,8 @@ const (
 	earlyTag = "__early__"
 	// outageTag replaces groupTag in the record of the last outage.
 	outageTag = "__outage__"
+	// delayTag replaces groupTag in the record of the evaluations that it has delayed.
+	delayTag = "__delay__"
 )
 
 // newSeries returns the series of a metric with labels. Labels with an empty value are omitted.
@@ -64,6 +66,11 @@ func earlyTagsOf(k rule.Key) []metric.Tag {
 // outageTagsOf is tagsOf for the record of the last outage.
 func outageTagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: outageTag, Value: k.Name}}
+}
+
+// delayTagsOf is tagsOf for the record of delayed evaluations.
+func delayTagsOf(k rule.Key) []metric.Tag {
+	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: delayTag, Value: k.Name}}
 }
 
 // journalOf returns the series that records a group's evaluations.

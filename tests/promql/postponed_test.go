@@ -153,3 +153,38 @@ func TestScrapedAlertsDoNotWait(t *testing.T) {
 		t.Errorf("the alerts fire during\n%v, want five, during\n%v", got, want)
 	}
 }
+
+// TestTakeoverProlongsNoAlert has an alert that fires on time soon after an outage, and ends after a failover. If it
+// ended late, it would page as soon as an alert that inhibits it has ended.
+func TestTakeoverProlongsNoAlert(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := rule.Group{File: "f", Name: "g", Interval: 10 * time.Second, Rules: []rule.Rule{
+			{Alert: "Brief", Expression: `max(age) > 40 < 90`},
+		}}
+		s := newSite(t, g)
+		from := g.Slot(time.Now().Add(3 * time.Minute)).Add(2 * time.Second)
+		until := from.Add(20 * time.Second)
+		fleet := senders.Fleet{
+			Outages: []senders.Outage{{From: from, Until: until}},
+			Hosts:   []*senders.Host{{Name: "only", Kind: senders.Telegraf, Joins: time.Now()}},
+		}
+		s.queue = fleet.Samples(until.Add(4 * time.Minute))
+		s.valuesOf = func(sample senders.Sample) map[string]float64 {
+			return map[string]float64{"age": sample.At.Sub(until).Seconds()}
+		}
+		s.elect("a")
+		s.start("a")
+		s.start("b")
+		s.runUntil(from)
+		s.elect("")
+		s.runUntil(until)
+		s.elect("a")
+		s.runUntil(until.Add(85 * time.Second))
+		s.elect("b")
+		s.runUntil(until.Add(4 * time.Minute))
+		if got := s.mu.resolved["Brief"].Sub(until); got < 90*time.Second || got > 2*time.Minute {
+			t.Errorf("the alert ended %v after the outage, want 90 s and the time that a sample takes", got)
+		}
+	})
+}

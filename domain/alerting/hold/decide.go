@@ -9,10 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
-// LateFiring is how long an alert that was found late keeps firing. Routers only poll, and drop an alert that ends
-// within their group_wait, which is 30 seconds by default.
-const LateFiring = time.Minute
-
 // Evidence is what is known about the series of a rule in one evaluation.
 type Evidence struct {
 	At      time.Time
@@ -27,8 +23,8 @@ type Evidence struct {
 	Outage Outage
 	// IsEarly is set for an early notification, before the backlogs of clients are complete.
 	IsEarly bool
-	// LateAt is when the last evaluation began that the outage has delayed, if the rule depends on clients.
-	LateAt time.Time
+	// Delay is that of the group, if the rule depends on clients.
+	Delay Delay
 }
 
 // Decide returns the alerts that keep their state although a rule has this result, and the next Evidence.Streak.
@@ -68,8 +64,7 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 // isOwed reports whether an alert fired in a delayed evaluation and outlasted the outage, and receivers may not have
 // learned of it yet.
 func (e Evidence) isOwed(a rule.Alert) bool {
-	firedLate := a.FiredAt.After(e.Outage.From) && !a.FiredAt.After(e.LateAt)
-	return firedLate && e.At.After(e.Outage.FirstUntil) && !e.At.After(e.LateAt.Add(LateFiring))
+	return e.Delay.keeps(a.FiredAt, e.At) && a.FiredAt.After(e.Outage.From) && e.At.After(e.Outage.FirstUntil)
 }
 
 // gapOf returns since when evaluations see the earliest scrape gap on which an alert depends.

@@ -148,14 +148,19 @@ func TestLateAlertsLastUntilTheyAreRouted(t *testing.T) {
 			t.Errorf("%s: the alert is %s, want it %s", name, got, want)
 		}
 	}
-	late := second(120)
-	f("in the catch-up", "held", hold.Evidence{At: second(30), Outage: outage, LateAt: late})
-	f("a minute after it", "held", hold.Evidence{At: second(180), Outage: outage, LateAt: late})
-	f("later", "free", hold.Evidence{At: second(181), Outage: outage, LateAt: late})
-	f("ended in the outage", "free", hold.Evidence{At: second(-5), Outage: outage, LateAt: late})
-	f("fired before it", "free", hold.Evidence{At: second(30), Outage: hold.Outage{From: second(-10)}, LateAt: late})
-	f("fired on time", "free", hold.Evidence{At: second(30), Outage: outage, LateAt: second(-11)})
-	e := hold.Evidence{At: second(30), Outage: outage, LateAt: late}
+	late := hold.Delay{}.Extend(outage.From, second(120))
+	f("in the catch-up", "held", hold.Evidence{At: second(30), Outage: outage, Delay: late})
+	f("a minute after it", "held", hold.Evidence{At: second(180), Outage: outage, Delay: late})
+	f("later", "free", hold.Evidence{At: second(181), Outage: outage, Delay: late})
+	f("ended in the outage", "free", hold.Evidence{At: second(-5), Outage: outage, Delay: late})
+	f("fired before it", "free", hold.Evidence{At: second(30), Outage: hold.Outage{From: second(-10)}, Delay: late})
+	delayed := func(d hold.Delay, last, now int) hold.Evidence {
+		return hold.Evidence{At: second(30), Outage: outage, Delay: d.Extend(second(last), second(now))}
+	}
+	f("fired after the delay", "free", delayed(hold.Delay{}, -100, -11))
+	f("fired between two delays", "free", delayed(hold.Delay{From: second(-100), Until: second(-90)}, 0, 20))
+	f("delayed again before it was routed", "held", delayed(hold.Delay{From: second(-100), Until: second(0)}, 10, 20))
+	e := hold.Evidence{At: second(30), Outage: outage, Delay: late}
 	if got, _ := decide(resolves, rule.Input{InAbsent: true}, e); got != "free" {
 		t.Errorf("an absence that has ended is %s", got)
 	}
