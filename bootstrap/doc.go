@@ -1,5 +1,6 @@
-// Package bootstrap builds a node from its configuration, runs it and stops it. It decides nothing: the node's behavior
-// is in package application and in the adapters, and its options are in package config.
+// Package bootstrap builds a node from its configuration, runs it and stops it. The node's behavior is in package
+// application and in the adapters, and its options are in package config. Only problems.go decides something: which
+// states of the parts /health reports, and after what delay.
 //
 // Read it in this order:
 //

@@ -71,7 +71,7 @@ var failures = []failure{
 }
 
 // TestOneFailure gives each fault to a worker and to the control node of new clusters. It prints the table of
-// docs/operations/replication.md.
+// docs/performance.md.
 func TestOneFailure(t *testing.T) {
 	needBinary(t)
 	t.Parallel()
