@@ -401,6 +401,7 @@ func TestStartingNode(t *testing.T) {
 		"GET /-/healthy": true, "GET /-/ready": true, "POST /-/reload": true, "PUT /-/reload": true,
 		"GET /": true, "GET /ui": true, "GET /ui/": true, "GET /ui/{file}": true, "GET /openapi.yaml": true,
 		"GET /ui/{folder}/{file}": true, "GET /ui/{folder}/{subfolder}/{file}": true,
+		"GET /ui/{hash}/{folder}/{subfolder}/{file}": true,
 		"GET /graph": true, "GET /debug/pprof/{profile}": true, "GET /tokens": true,
 	}
 	for pattern, rt := range server.routes {

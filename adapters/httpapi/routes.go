@@ -30,6 +30,9 @@ func (s *Server) route() {
 
 		"/ui/{folder}/{file}":             {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
 		"/ui/{folder}/{subfolder}/{file}": {Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true},
+		"/ui/{hash}/{folder}/{subfolder}/{file}": {
+			Methods: routes.Get(access.Anyone, s.getConsole), Open: true, Quiet: true,
+		},
 
 		"/openapi.yaml": {Methods: routes.Get(access.Anyone, s.getOpenAPI), Open: true, Quiet: true},
 		"/livez":        {Methods: routes.Get(access.Anyone, liveness("live")), Open: true, Quiet: true},

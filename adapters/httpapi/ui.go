@@ -12,14 +12,11 @@ import (
 
 // getConsole serves a file of the web console. It needs no token: the page prompts for one when it calls the API.
 func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[string]string) error {
-	name := path.Join(vars["folder"], vars["subfolder"], vars["file"])
+	name := path.Join(vars["hash"], vars["folder"], vars["subfolder"], vars["file"])
 	if name == "" {
-		name = "index.html"
+		name = console.Page
 	}
 	file, ok := s.console[name]
-	if !ok {
-		file, ok = console.Former(name)
-	}
 	if !ok {
 		return fault.New(fault.NotFound, "route_not_found", "the console has no such file; it begins at /ui/")
 	}
@@ -27,6 +24,9 @@ func (s *Server) getConsole(x *response.Exchange, r *http.Request, vars map[stri
 	h.Set("Content-Security-Policy", console.ContentSecurityPolicy)
 	h.Set("ETag", file.ETag)
 	h.Set("Cache-Control", "no-cache") // may be cached, but must be revalidated
+	if file.Immutable {
+		h.Set("Cache-Control", "public, max-age=31536000, immutable")
+	}
 	if r.Header.Get("If-None-Match") == file.ETag {
 		x.WriteHeader(http.StatusNotModified)
 		return nil

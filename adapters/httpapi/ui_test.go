@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"maps"
 	"net/http"
 	"path"
 	"regexp"
@@ -28,8 +29,9 @@ func TestConsole(t *testing.T) {
 			t.Errorf("GET %s: %d to %q, want a relative redirect to the console", home, code, headers.Get("Location"))
 		}
 	}
-	references := regexp.MustCompile(`(?:src|href|from|request|URL)[ =(]"([./a-z]*[a-z]\.[a-z]+)"`)
+	references := regexp.MustCompile(`(?:src|href|from|request|URL)[ =(]"([./a-z0-9]*[a-z]\.[a-z]+)"`)
 	seen, todo := map[string]bool{"": true}, []string{""}
+	missing := []string{"nothing.js", "0123456789abcdef/a/b/c/d.js"}
 	for len(todo) > 0 {
 		name := todo[0]
 		todo = todo[1:]
@@ -37,6 +39,16 @@ func TestConsole(t *testing.T) {
 		if code != http.StatusOK || headers.Get("Content-Security-Policy") != console.ContentSecurityPolicy ||
 			headers.Get("Content-Type") == "" {
 			t.Errorf("GET /ui/%s: %d %v", name, code, headers)
+		}
+		hash, plain, isHashed := strings.Cut(name, "/")
+		if got := headers.Get("Cache-Control"); strings.Contains(got, "immutable") != isHashed {
+			t.Errorf("GET /ui/%s: Cache-Control is %q", name, got)
+		}
+		if isHashed {
+			if _, h, got := get("/ui/" + plain); got != body || h.Get("Cache-Control") != "no-cache" {
+				t.Errorf("GET /ui/%s: %v, want the same file, to be revalidated", plain, h)
+			}
+			missing = append(missing, "0123456789abcdef/"+plain, hash+"/index.html")
 		}
 		if again, _, _ := get("/ui/"+name, "If-None-Match", headers.Get("ETag")); again != http.StatusNotModified {
 			t.Errorf("GET /ui/%s again: %d, want 304", name, again)
@@ -56,13 +68,13 @@ func TestConsole(t *testing.T) {
 		}
 	}
 	files, err := console.Files()
+	maps.DeleteFunc(files, func(_ string, file console.File) bool { return file.Immutable })
 	if err != nil || len(seen) != len(files) {
 		t.Errorf("%d files are referenced, %d exist: %v", len(seen), len(files), err)
 	}
-	if _, _, body := get("/ui/chart.css"); !strings.Contains(body, "Reload the page") {
-		t.Errorf("the page of an earlier release gets the style %q, want one that says to reload", body)
-	}
-	if code, _, _ := get("/ui/nothing.js"); code != http.StatusNotFound {
-		t.Errorf("GET /ui/nothing.js: %d, want 404", code)
+	for _, name := range missing {
+		if code, h, _ := get("/ui/" + name); code < http.StatusBadRequest || h.Get("Cache-Control") != "no-store" {
+			t.Errorf("GET /ui/%s: %d %v, want an error that is not cached", name, code, h)
+		}
 	}
 }

@@ -60,7 +60,7 @@ func (u *user) draw(search, mode string) (chart drawnChart) {
 	u.t.Helper()
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.drawn = undefined, (async (search, mode) => {
 		const modules = ["query", "run", "translate", "sources/promql"]
-			.map((name) => import("./query/" + name + ".js"));
+			.map((name) => import(new URL("query/" + name + ".js", document.scripts[0].src)));
 		const [query, run, translate, {expand}] = await Promise.all(modules);
 		let result = await run.runQueries(query.read(search));
 		let [chart] = result.all;

@@ -21,7 +21,8 @@ func (u *user) module(file string) {
 	u.t.Helper()
 	name := path.Base(file)
 	_, err := browser.Evaluate[int](u.page,
-		fmt.Sprintf("(import('./%s.js').then((m) => { window.%s = m; }), 0)", file, name))
+		fmt.Sprintf("(import(new URL('%s.js', document.scripts[0].src)).then((m) => { window.%s = m; }), 0)",
+			file, name))
 	u.must(err)
 	u.await("window." + name + " !== undefined")
 }

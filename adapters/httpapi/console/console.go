@@ -9,7 +9,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -36,13 +38,48 @@ type File struct {
 	Body        []byte
 	ContentType string
 	ETag        string // changes with the body
+	Immutable   bool   // its path has the hash of all files, so no release has another body there
 }
 
 //go:embed static
 var static embed.FS
 
-// Files returns all files by name; the page itself is index.html.
+// Page is the path of the only file that a browser requests on every visit.
+const Page = "index.html"
+
+// reference matches an attribute of the page that names a file.
+var reference = regexp.MustCompile(`\b(src|href)="([^"#]+)"`)
+
+// Files returns all files by their paths below /ui/. Each but the page has two: NAME, and HASH/NAME, to which the page
+// refers. Modules import each other by relative paths, so all share one hash.
 func Files() (map[string]File, error) {
+	sources, err := readSources()
+	if err != nil {
+		return nil, err
+	}
+	hash := hashOf(sources)
+	files := maps.Clone(sources)
+	for name, file := range sources {
+		if name == Page {
+			files[name] = newFile(reference.ReplaceAll(file.Body, []byte(`$1="`+hash+`/$2"`)), file.ContentType)
+			continue
+		}
+		file.Immutable = true
+		files[hash+"/"+name] = file
+	}
+	return files, nil
+}
+
+// hashOf includes the policy, which browsers cache with the files.
+func hashOf(files map[string]File) string {
+	list := []byte(ContentSecurityPolicy)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		list = fmt.Appendln(list, name, files[name].ContentType, files[name].ETag)
+	}
+	return digestOf(list)
+}
+
+func readSources() (map[string]File, error) {
 	files := map[string]File{"hostalerts.yml": newFile([]byte(hostalerts.Rules), "application/yaml")}
 	err := fs.WalkDir(static, "static", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -63,24 +100,11 @@ func Files() (map[string]File, error) {
 	return files, err
 }
 
-// formerStyleSheets are those that the pages of earlier releases load, beside modules that no longer exist. Behind a
-// load balancer such a page can reach this node. None of its scripts runs then, so only a style can tell its reader.
-var formerStyleSheets = []string{
-	"alerts.css", "chart.css", "cluster.css", "dashboards.css", "explore.css", "metrics.css", "parts.css",
-	"rules.css", "targets.css",
-}
-
-const reloadNotice = `main::before { content: "The console is being upgraded. Reload the page."; }`
-
-// Former returns what stands in for a file that only earlier releases have.
-func Former(name string) (File, bool) {
-	if !slices.Contains(formerStyleSheets, name) {
-		return File{}, false
-	}
-	return newFile([]byte(reloadNotice), contentTypes[".css"]), true
-}
-
 func newFile(body []byte, contentType string) File {
-	digest := sha256.Sum256(body)
-	return File{Body: body, ContentType: contentType, ETag: `"` + hex.EncodeToString(digest[:8]) + `"`}
+	return File{Body: body, ContentType: contentType, ETag: `"` + digestOf(body) + `"`}
+}
+
+func digestOf(data []byte) string {
+	digest := sha256.Sum256(data)
+	return hex.EncodeToString(digest[:8])
 }

@@ -3,7 +3,7 @@
 const developmentToken = "local-dev-token-123"; // public: a node without AUTH_TOKEN takes it, on loopback only
 
 // nodeURL is the address of the node's API, with the path prefix of a proxy and without a final slash.
-export const nodeURL = new URL("../..", import.meta.url).href.slice(0, -1);
+export const nodeURL = new URL("..", location.href).href.slice(0, -1);
 
 // Nodes below different prefixes of one origin share the storage, but not their tokens.
 const tokenKey = `raftmetrics-token${nodeURL.slice(location.origin.length)}`;

@@ -1,7 +1,7 @@
 // @ts-check
 // What the variables of an imported dashboard offer, and which of it is chosen, by Grafana's rules.
 
-import { request, url } from "../base/api.js";
+import { RequestError, nodeURL, request, url } from "../base/api.js";
 import { milliseconds } from "../base/format.js";
 import { anyOf } from "../promql/selector.js";
 import { iso } from "../query/range.js";
@@ -224,19 +224,32 @@ async function queryResult({ match }, chosen, { chart, range, signal }) {
 }
 
 /**
- * extractInWorker runs a stranger's regular expression, which may backtrack for ever, where it can be stopped.
+ * extractInWorker runs a stranger's regular expression, which may backtrack for ever, where it can be stopped. After an
+ * upgrade, only the browser's cache may have the script under this page's hash.
+ * @param {string} regex
+ * @param {string[]} lines
+ */
+function extractInWorker(regex, lines) {
+  return runWorker(new URL("extract.js", import.meta.url), regex, lines).catch((failure) => {
+    if (failure.code !== "unreachable") throw failure;
+    return runWorker(`${nodeURL}/ui/dashboards/extract.js`, regex, lines);
+  });
+}
+
+/**
+ * @param {URL | string} script
  * @param {string} regex
  * @param {string[]} lines
  * @returns {Promise<Choice[]>}
  */
-function extractInWorker(regex, lines) {
-  const worker = new Worker(new URL("extract.js", import.meta.url), { type: "module" });
+function runWorker(script, regex, lines) {
+  const worker = new Worker(script, { type: "module" });
   let timer = 0;
   return new Promise((resolve, reject) => {
     const fail = (/** @type {string} */ reason) => reject(new Error(`The regular expression failed: ${reason}`));
     timer = setTimeout(fail, regexSeconds * 1000, `it took more than ${regexSeconds} seconds.`);
     worker.onmessage = ({ data }) => (Array.isArray(data) ? resolve(data) : fail(data));
-    worker.onerror = () => fail("this node is unreachable.");
+    worker.onerror = () => reject(new RequestError(0, "unreachable", "This node is unreachable."));
     worker.postMessage({ regex, lines });
   }).finally(() => {
     clearTimeout(timer);
