@@ -205,7 +205,7 @@ func hostsAtAGlance(u *user, p *node.Process) {
 		u.click(span)
 		u.await(fmt.Sprintf("%s === '-%s|%s'", fieldValues("from refresh"), span, refresh))
 	}
-	f("7d", "")
+	f("7d", "5m")
 	f("15m", "15s")
 	u.choose("refresh", "")
 	u.await("location.hash.includes('refresh=off')")

@@ -43,6 +43,11 @@ export function url(path, parameters = []) {
   return text === "" ? path : `${path}?${text}`;
 }
 
+let pending = 0;
+
+// pendingRequests returns how many requests wait for their response.
+export const pendingRequests = () => pending;
+
 // request returns the decoded response, or null if it has no body. A string or file is sent as it is, others as JSON.
 // It throws a RequestError unless the status is a success or equals also, and prompts for a token after a 401.
 // deadline is in seconds. With raw, a successful response is not decoded: the result is { text, headers }.
@@ -52,6 +57,7 @@ export async function request(path, options = {}) {
   const expiry = AbortSignal.timeout(deadline * 1000);
   let response;
   let text;
+  pending++;
   try {
     response = await send(path, { ...options, signal: signal ? AbortSignal.any([signal, expiry]) : expiry });
     text = await response.text();
@@ -59,6 +65,8 @@ export async function request(path, options = {}) {
     if (signal?.aborted || failure instanceof RequestError) throw failure;
     if (expiry.aborted) throw new RequestError(0, "timeout", `This node has not responded in ${deadline} seconds.`);
     throw new RequestError(0, "unreachable", "This node is unreachable. It may be restarting.");
+  } finally {
+    pending--;
   }
   if (!response.ok && response.status !== also) throw failureOf(response, text);
   if (raw) return { text, headers: response.headers };

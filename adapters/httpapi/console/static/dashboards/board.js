@@ -1,13 +1,13 @@
 // One dashboard: its panels, and the time range and variables that they share. Both are in the URL.
 
 import { now } from "../base/api.js";
-import { milliseconds, moment } from "../base/format.js";
+import { moment } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
 import { metricsOf, namesAllMetrics } from "../query/languages.js";
 import { dependsOnZone, hasRange, moves, queries, range, read } from "../query/query.js";
 import { chosenIn } from "../query/variables.js";
-import { copyButton, el, every, keepFocus } from "../widgets/dom.js";
+import { copyButton, el, keepFocus, options, update } from "../widgets/dom.js";
 import { canRefresh, timeRange, zoomed } from "../widgets/times.js";
 import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { Grid } from "./boardgrid.js";
@@ -15,17 +15,15 @@ import { choicePicker } from "./choicepicker.js";
 import { dependentsOf, pin, resolveVariables } from "./choices.js";
 import { Enlargement, withoutPanel } from "./enlarged.js";
 import { HostPanel, listsHosts } from "./hostpanel.js";
+import { intervalOf } from "./interval.js";
 import { omissionNotice } from "./omissions.js";
-import { Panel, loadPanels } from "./panel.js";
+import { Panel } from "./panel.js";
 import { picker } from "./picker.js";
+import { Refresher } from "./refresher.js";
 import { sameChart } from "./saved.js";
-
-const automaticRefresh = "15s";
-const refreshedRangeMax = milliseconds("6h"); // to refresh a longer one unasked would be costly
 
 const timeOf = ({ span, hasSpan, from, to }) => ({ span, hasSpan, from, to });
 const sameTime = (a, b) => a.span === b.span && a.from === b.from && a.to === b.to;
-const isShort = ({ from, to }) => to - from <= refreshedRangeMax;
 
 export class Board {
   // A dashboard without a revision is built in.
@@ -34,7 +32,8 @@ export class Board {
     this.note = el("span", { class: "soft" });
     this.controls = el("div", { class: "board-controls" });
     this.omissions = el("div", { class: "omissions" });
-    this.grid = new Grid((chart) => this.newPanel(chart), () => this.loadRevealed());
+    this.refresher = new Refresher(this, signal);
+    this.grid = new Grid((chart) => this.newPanel(chart), () => this.refresher.update());
     this.enlargement = new Enlargement(this.grid, (chart) => this.newPanel(chart, { large: true }), signal);
     this.offers = new Map(); // of imported variables
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
@@ -70,10 +69,10 @@ export class Board {
     this.show(this.parameters);
   }
 
-  newPanel(chart, options) {
+  newPanel(chart, settings) {
     if (listsHosts(chart)) return new HostPanel(chart, () => this.parameters);
     return new Panel(chart, {
-      ...options,
+      ...settings,
       onZoom: (from, to) => this.setTime(zoomed(this.time, from, to)),
       onBack: () => this.parameters.has("from") && history.back(),
       onPoint: (time) => this.grid.shown.forEach((_, panel) => panel.mark(time)),
@@ -88,20 +87,16 @@ export class Board {
     }
     this.parameters = parameters;
     this.selectEnlarged();
-    if (!this.isPrepared) return; // load is about to do the rest
-    this.due.add(this.enlargement.panel);
-    this.loadDue(); // without waiting for the panels that it hides
+    this.refresher.update();
   }
 
   // show applies the parameters of a URL. Without a time range in it, each panel has the one it was saved with.
-  // If none was saved with one either, the range is automatic: it fits the samples, and refreshes.
+  // If none was saved with one either, the range is automatic: it fits the samples.
   show(parameters) {
     this.turn.abort();
     this.turn = new AbortController();
-    const { signal } = this.turn;
-    this.due = new Set();
-    this.loading = null;
-    this.isPrepared = false;
+    this.refresher.resetAll();
+    this.allPanels().forEach((panel) => panel.deselect());
     const zoned = this.panels.filter(({ zone }) => zone !== null);
     const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
       zoned.find(({ window }) => window !== "auto") ?? zoned[0];
@@ -115,22 +110,18 @@ export class Board {
     this.hasSavedRange = this.panels.some(({ template }) => hasRange(template));
     this.automatic = this.override === null && !this.hasSavedRange;
     if (!this.automatic) this.fitted = null;
-    const isLive = this.automatic || (this.override !== null && isShort(range(this.override)));
-    const refresh = parameters.get("refresh") ?? (this.importedRefresh() || (isLive ? automaticRefresh : ""));
-    const seconds = milliseconds(refresh) / 1000;
-    this.time = { ...(this.override ?? saved.find(moves) ?? saved[0] ?? inURL), refresh: seconds > 0 ? refresh : "" };
+    this.time = this.override ?? saved.find(moves) ?? saved.find(canRefresh) ?? saved[0] ?? inURL;
     const before = this.chosen;
     this.chosen = chosenIn(parameters, this.dashboard.variables);
-    for (const name of this.offers.keys()) this.chosen.set(name, before.get(name)); // until load has resolved them
+    for (const name of this.offers.keys()) this.chosen.set(name, before.get(name)); // until prepare has resolved them
     this.selectPanels();
     if (zone === null && this.panels.some(({ query }) => dependsOnZone(query))) { // for those who get the link
       parameters.set("zone", zoneName());
       history.replaceState(null, "", `#/dashboards?${parameters}`);
       this.selectEnlarged();
     }
-    this.replaceControls(() => this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal)));
-    if (seconds > 0 && canRefresh(this.time)) every(seconds, signal, () => this.load(signal));
-    else this.load(signal);
+    this.replaceControls(() => this.controls.replaceChildren(this.timeControls(), ...this.pickers()));
+    this.refresher.update();
   }
 
   // sharingTime returns the panels whose saved time range is that of the dashboard.
@@ -139,12 +130,16 @@ export class Board {
     return panels.length > 0 ? panels : this.panels;
   }
 
-  // importedRefresh returns the refresh that Grafana had, unless the reader has chosen a longer range.
-  importedRefresh() {
-    const saved = this.sharingTime[0]?.template;
-    if (!this.dashboard.imported || saved === undefined) return "";
-    const length = ({ from, to }) => to - from;
-    return this.override !== null && length(range(this.override)) > length(range(saved)) ? "" : saved.refresh;
+  intervalOf({ query, template }) {
+    return intervalOf(query, template, this.parameters.get("refresh"));
+  }
+
+  // intervals returns the different intervals of the panels whose time range moves. Without any, it has that of the
+  // dashboard's own range, since one that shows history waits for new samples.
+  intervals() {
+    const moving = this.panels.filter(({ query }) => canRefresh(query));
+    const own = { query: this.time, template: { ...this.time, refresh: "" } };
+    return [...new Set((moving.length > 0 ? moving : [own]).map((panel) => this.intervalOf(panel)))];
   }
 
   get shownTime() {
@@ -157,14 +152,14 @@ export class Board {
   }
 
   selectPanels() {
-    this.loaded = false;
     this.grid.arrange(this.panels, this.chosen);
     for (const [panel, chosen] of this.grid.shown) this.select(panel, chosen);
     this.selectEnlarged();
   }
 
   select(panel, chosen) {
-    panel.select(chosen, this.override, this.fitted);
+    if (!panel.select(chosen, this.override, this.fitted)) return;
+    this.refresher.reset(panel);
     panel.showRange(this.differ && this.override === null);
   }
 
@@ -185,42 +180,31 @@ export class Board {
     });
   }
 
-  async load(signal) {
-    const at = now();
+  async prepare(signal) {
     if (this.dashboard.imported) await this.resolve(signal);
     if (this.automatic) await this.fit(signal);
-    if (signal.aborted || (this.showsHistory && this.loaded)) return;
-    this.due = new Set([...this.grid.shown.keys(), this.enlargement.panel]);
-    this.isPrepared = true;
-    await this.loadRevealed();
-    if (signal.aborted) return;
-    this.loaded = true;
+  }
+
+  showLoaded(at) {
     const state = this.showsHistory ? "no samples since" : "loaded";
     const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
-    this.note.textContent = `${this.editor === null ? "built in · " : ""}${state} ${time} ${zoneName()}`;
-    this.note.classList.toggle("problem", this.showsHistory);
+    const isPaused = canRefresh(this.shownTime) && this.intervals().every((interval) => interval === "");
+    const parts = [this.editor === null && "built in", isPaused && "paused", `${state} ${time} ${zoneName()}`];
+    update(this.note, parts.filter(Boolean).join(" · "));
+    this.note.classList.toggle("problem", this.showsHistory || isPaused);
   }
 
-  // loadDue loads the panels that lack the current refresh. An imported dashboard may have hundreds, so its panels wait
-  // until they are visible.
-  async loadDue() {
-    const { signal } = this.turn;
-    const panels = this.panelsInView().filter((panel) => this.due.has(panel));
-    panels.forEach((panel) => this.due.delete(panel));
-    await loadPanels(panels.filter(({ view }) => view === "hosts"), signal); // first, because it moves the charts
-    if (!signal.aborted) await loadPanels(panels.filter(({ view }) => view !== "hosts"), signal);
+  // allPanels includes the repetitions and the enlarged one.
+  allPanels() {
+    return [...this.grid.shown.keys(), this.enlargement.panel].filter(Boolean);
   }
 
+  // panelsInView returns those to load. An imported dashboard may have hundreds, which wait until they are visible.
   panelsInView() {
     const { isOpen, panel } = this.enlargement;
     if (isOpen) return panel === undefined ? [] : [panel];
-    return this.dashboard.imported ? this.grid.visible() : this.panels;
-  }
-
-  // loadRevealed waits for the panels that are loading, so that scrolling past others starts no queries.
-  loadRevealed() {
-    this.loading = Promise.allSettled([this.loading]).then(() => this.loadDue());
-    return this.loading;
+    const panels = this.dashboard.imported ? this.grid.visible() : this.panels;
+    return panels.toSorted((a, b) => (b.view === "hosts") - (a.view === "hosts"));
   }
 
   // resolve reads the choices of imported variables. Each refresh does so, since "All" must include new hosts.
@@ -231,14 +215,14 @@ export class Board {
     const context = { chart, range: { from, to: end }, signal, previous: this.offers };
     const { chosen, offers } = await resolveVariables(this.dashboard.variables, this.parameters, context);
     const state = JSON.stringify([...offers, ...chosen]);
-    if (signal.aborted || (this.loaded && state === this.resolved)) return;
+    if (signal.aborted || (this.refresher.isPrepared && state === this.resolved)) return;
     Object.assign(this, { chosen, offers, resolved: state });
     pin(this.parameters, this.dashboard.variables, offers);
     history.replaceState(null, "", `#/dashboards?${this.parameters}`);
     this.selectPanels();
     this.replaceControls(() => {
       [...this.controls.children].slice(1).forEach((control) => control.remove());
-      this.controls.append(...this.pickers(signal));
+      this.controls.append(...this.pickers());
     });
   }
 
@@ -251,7 +235,7 @@ export class Board {
     this.selectPanels();
     const hasOtherSeries = showedHistory || this.showsHistory;
     this.replaceControls(() => {
-      if (hasOtherSeries) this.controls.replaceChildren(this.timeControls(), ...this.pickers(signal));
+      if (hasOtherSeries) this.controls.replaceChildren(this.timeControls(), ...this.pickers());
       else this.controls.firstChild.replaceWith(this.timeControls());
     });
   }
@@ -265,7 +249,7 @@ export class Board {
     const { needs } = this.dashboard;
     const { span } = this.time;
     if (needs === undefined) return youngRange(all.flatMap(metricsOf), span, signal);
-    const mayShowHistory = this.showsHistory || !this.loaded;
+    const mayShowHistory = this.showsHistory || !this.refresher.isPrepared;
     if (mayShowHistory && !await isMonitored(needs, span, signal)) {
       return wholeRange(await metricsIn(read(`metric=${needs}`), signal), signal);
     }
@@ -273,11 +257,13 @@ export class Board {
   }
 
   timeControls() {
-    const time = this.shownTime;
+    const intervals = this.intervals();
+    const time = { ...this.shownTime, refresh: intervals.length > 1 ? "auto" : intervals[0] };
     const controls = timeRange(time, (next) => {
       if (next.refresh !== time.refresh && sameTime(next, time)) this.go({ refresh: [next.refresh || "off"] });
       else this.setTime(next);
     });
+    if (time.refresh !== "auto") controls.querySelector("[name=refresh]")?.append(...options(["auto"]));
     if (!this.differ && this.hasSavedRange) return controls;
     if (this.override === null) controls.querySelector("[aria-current]")?.removeAttribute("aria-current");
     if (this.override === null && this.differ) { // no single range describes the panels
@@ -291,13 +277,13 @@ export class Board {
     return controls;
   }
 
-  pickers(signal) {
+  pickers() {
     const { variables } = this.dashboard;
     return variables.flatMap((variable, i) => (variable.kind ? this.choices(variable) : picker(variable, {
       values: this.chosen.get(variable.name),
       earlier: new Map([...this.chosen].slice(0, i)),
       time: this.showsHistory ? this.shownTime : this.time,
-      signal,
+      signal: this.turn.signal,
       onChoose: (values) => this.go({ [`var-${variable.name}`]: values }),
     })));
   }

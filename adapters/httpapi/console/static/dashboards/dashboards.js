@@ -2,7 +2,7 @@
 
 import { request, url } from "../base/api.js";
 import { counted } from "../base/format.js";
-import { announce, el } from "../widgets/dom.js";
+import { announce, el, every } from "../widgets/dom.js";
 import { reasonOf, showsOutage } from "../widgets/failure.js";
 import { onRecovery } from "../widgets/status.js";
 import { Board } from "./board.js";
@@ -47,6 +47,7 @@ export function dashboards(main, search, signal, onUpdate) {
     else shown.board.show(shown.board.parameters);
   });
   show(search);
+  every(15, signal, () => shown.board === undefined && showsOutage(main) && show(shown.search));
   onUpdate(show);
 }
 

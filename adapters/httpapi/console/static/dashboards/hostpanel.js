@@ -20,6 +20,7 @@ export class HostPanel extends Panel {
   constructor(saved, parameters) {
     super(saved);
     this.#parameters = parameters;
+    this.cost = Infinity; // it loads alone, because it moves the charts
     this.root.className = "host-panel";
     this.root.replaceChildren(this.tools, this.#table.root);
   }
@@ -33,6 +34,5 @@ export class HostPanel extends Panel {
     await this.#table.load({ signal, time: iso(Math.min(to, now())), instances: this.chosen.get("instance") }, kept);
     if (signal.aborted) return;
     this.root.classList.remove("outdated");
-    this.root.ariaBusy = null;
   }
 }

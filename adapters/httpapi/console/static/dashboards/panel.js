@@ -1,6 +1,6 @@
 // A panel of a dashboard: lines, a table or a stat. Its title leads to Explore, unless a dashboard enlarges it.
 
-import { moment } from "../base/format.js";
+import { duration, moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { parseColumns } from "../query/columns.js";
 import { measureExtent, overAllData } from "../query/fit.js";
@@ -13,7 +13,7 @@ import { subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";
 import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
-import { el, keepFocus } from "../widgets/dom.js";
+import { el, keepFocus, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";
 import { Chart } from "../chart/chart.js";
 import { legend, names } from "../chart/legend.js";
@@ -50,6 +50,7 @@ export class Panel {
     this.tools = el("div", { class: "tools" });
     this.content = el("div", { class: "content" }, el("span", { class: "soft" }, "Loading…"));
     this.notes = el("div", { class: "notes" });
+    this.ageMark = el("div", { class: "old-values" });
     this.root = el("section", { class: `panel as-${this.view}` },
       el("header", {}, el("h2", { title: saved.description }, this.link), this.subtitle, this.ownRange, this.tools),
       this.content, this.notes);
@@ -72,6 +73,7 @@ export class Panel {
 
   // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
   // keeps the saved one. Until then the panel is dimmed. Its link omits fitted ends, which would be saved as chosen ones.
+  // It reports whether that differs from the last selection.
   select(chosen, time, fitted) {
     this.keepsRange = this.hasOwnRange && (time === null || moves(time)); // as in Grafana, fixed dates replace it
     const chart = time === null || this.keepsRange ? this.template : { ...this.template, ...time, window: this.window };
@@ -85,12 +87,32 @@ export class Panel {
     } catch (failure) {
       this.failure = failure;
     }
-    this.link.textContent = fillTitle(this.saved.title, chosen) || inWords(this.query);
+    const title = fillTitle(this.saved.title, chosen) || inWords(this.query);
     const linked = fitted?.to ? overAllData(detached) : detached;
     this.exploreAddress = address({ ...linked, zone: this.zone ?? "local" });
     this.link.href = this.exploreAddress;
     this.query = { ...this.query, ...fitted };
+    const selection = JSON.stringify([title, { ...this.query, extent: null }, this.zone, this.failure?.message]);
+    if (selection === this.selection) return false;
+    this.selection = selection;
+    this.link.textContent = title;
     this.root.classList.add("outdated");
+    return true;
+  }
+
+  // deselect makes the next selection count as a new one.
+  deselect() {
+    this.selection = undefined;
+  }
+
+  // showAge marks the values as old, with their age in milliseconds, or removes the mark if that is undefined.
+  showAge(age) {
+    if (age === undefined) {
+      this.ageMark.remove();
+      return;
+    }
+    update(this.ageMark, el("strong", {}, `${duration(age)} old`));
+    if (!this.ageMark.isConnected) this.root.append(this.ageMark);
   }
 
   // showRange names the panel's time range, for a dashboard whose panels differ in it.
@@ -124,7 +146,6 @@ export class Panel {
       this.explain({ results: [{ failure }] }, false);
     }
     this.root.classList.remove("outdated");
-    this.root.ariaBusy = null;
   }
 
   // openRange returns the range of the samples, and names its end, so that old values do not pass for current ones.
@@ -201,25 +222,11 @@ export class Panel {
   }
 }
 
-const inFlightMax = 4; // queries; more would wait for the browser's six connections and delay the rest of the page
-
-// loadPanels loads panels in their order, with a bounded number of queries in flight; a panel with more runs alone.
-// A relative time range is resolved once, so that all panels that share it show the same time.
-export async function loadPanels(panels, signal) {
-  const timeKey = ({ query: { span, from, to } }) => [span, from, to].join();
-  const ranges = new Map(panels.map((panel) => [timeKey(panel), range(panel.query)]));
-  const running = new Set();
-  let inFlight = 0;
-  panels.forEach((panel) => panel.root.setAttribute("aria-busy", "true"));
-  for (const panel of panels) {
-    while (running.size > 0 && inFlight + panel.cost > inFlightMax) await Promise.race(running);
-    if (signal.aborted) return;
-    inFlight += panel.cost;
-    const done = panel.load(ranges.get(timeKey(panel)), signal).finally(() => {
-      inFlight -= panel.cost;
-      running.delete(done);
-    });
-    running.add(done);
-  }
-  await Promise.all(running);
+// loadPanels loads a few panels that are on no dashboard.
+export function loadPanels(panels, signal) {
+  return Promise.all(panels.map(async (panel) => {
+    panel.root.ariaBusy = "true";
+    await panel.load(range(panel.query), signal);
+    panel.root.ariaBusy = null;
+  }));
 }

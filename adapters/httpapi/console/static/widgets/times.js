@@ -34,8 +34,8 @@ export function timeRange(chart, go, extra = [], more = ["all"]) {
     canRefresh(chart) && select(chart, "refresh", "Refresh", refreshChoices(chart), go));
 }
 
-// refreshChoices includes the interval of a link or an imported dashboard.
-const refreshChoices = ({ refresh }) => [["", "off"], ...new Set(["5s", "15s", "1m", refresh || "1m"])];
+// refreshChoices includes the interval of a link or a saved panel.
+const refreshChoices = ({ refresh }) => [["", "off"], ...new Set(["5s", "15s", "1m", "5m", refresh || "1m"])];
 
 // canRefresh reports whether the end of the time range moves, as during an incident with a fixed start.
 export const canRefresh = ({ to }) => moves({ from: "", to });
