@@ -3,23 +3,28 @@
 import { request } from "../base/api.js";
 import { dialog, el, field } from "../widgets/dom.js";
 import { editPanel } from "./paneleditor.js";
-import { dashboardAddress, dashboardPath, indexOfChart, rowOf, sameRow, updateDashboard } from "./saved.js";
+import {
+  dashboardAddress, dashboardPath, indexOfChart, renameDashboard, rowOf, sameRow, saveAs, updateDashboard,
+} from "./saved.js";
 import { editVariables } from "./variableeditor.js";
 
 const button = (text, onclick, label) =>
   el("button", { type: "button", class: "quiet", onclick, "aria-label": label, title: label }, text);
 
+const nameInput = (value) => el("input", { name: "name", required: true, maxlength: 100, pattern: ".*\\S.*", value });
+
+// addressWith returns the address of a saved dashboard, with the time range and variables of another address.
+function addressWith(name, parameters = []) {
+  const kept = new URLSearchParams([...parameters].filter(([key]) => key !== "name" && key !== "builtin"));
+  return dashboardAddress(name) + (kept.size > 0 ? `&${kept}` : "");
+}
+
 // createDashboard asks for a name and opens a new dashboard: an empty one, or a copy that is shown with parameters.
 export function createDashboard(original, parameters) {
-  const name = el("input", { name: "name", required: true, maxlength: 100, value: original && `My ${original.name}` });
+  const name = nameInput(original && `My ${original.name}`);
   const onSubmit = async () => {
-    const { charts = [], variables } = original ?? {};
-    const saved = await updateDashboard(name.value.trim(), ({ revision }) => {
-      if (revision !== 0) throw new Error("A dashboard with this name exists. Choose another name.");
-      return { charts, variables };
-    });
-    const kept = new URLSearchParams([...parameters ?? []].filter(([key]) => key !== "name" && key !== "builtin"));
-    location.hash = dashboardAddress(saved.name) + (kept.size > 0 ? `&${kept}` : "");
+    const saved = await saveAs(name.value.trim(), original ?? {});
+    location.hash = addressWith(saved.name, parameters);
   };
   dialog({ title: original ? "Save an editable copy" : "New dashboard", action: "Create", onSubmit },
     field("Name", name));
@@ -33,6 +38,7 @@ export class BoardEditor {
     this.add = button("Add a panel", () => this.editPanel(null));
     this.bar = el("div", { class: "row wrap", hidden: true }, this.add,
       button("Variables", () => editVariables(board, (edit) => this.save(edit))),
+      button("Rename", () => this.rename()),
       button("Delete the dashboard", () => this.confirmDeletion()), this.status);
   }
 
@@ -70,6 +76,7 @@ export class BoardEditor {
     this.status.replaceChildren();
     try {
       latest = await updateDashboard(latest.name, (dashboard) => {
+        if (dashboard.revision === 0) throw new Error("Somebody else renamed or deleted this dashboard.");
         latest = dashboard;
         return edit(dashboard);
       });
@@ -137,6 +144,19 @@ export class BoardEditor {
       throw new Error("Somebody else changed or removed this panel. Save again to add yours as a new panel.");
     });
     editPanel(chart, this.board, onSave).addEventListener("close", () => this.focus(index, "Edit the panel"));
+  }
+
+  rename() {
+    const { dashboard, parameters } = this.board;
+    const input = nameInput(dashboard.name);
+    const onSubmit = async () => {
+      const name = input.value.trim();
+      await renameDashboard(dashboard.name, name);
+      location.replace(addressWith(name, parameters));
+    };
+    dialog({ title: "Rename the dashboard", action: "Save", onSubmit },
+      field("Name", input), el("p", { class: "soft" }, "Links with the old name stop working."));
+    input.select();
   }
 
   confirmDeletion() {

@@ -2,7 +2,7 @@
 
 import { request, url } from "../base/api.js";
 import { counted } from "../base/format.js";
-import { announce, el, every } from "../widgets/dom.js";
+import { announce, el, escapeControls, every } from "../widgets/dom.js";
 import { reasonOf, showsOutage } from "../widgets/failure.js";
 import { onRecovery } from "../widgets/status.js";
 import { Board } from "./board.js";
@@ -35,6 +35,7 @@ export function dashboards(main, search, signal, onUpdate) {
     shown?.leave.abort();
     const here = { key, search: next, leave: new AbortController() };
     shown = here;
+    document.title = `${escapeControls(parameters.get("name") || "Dashboards")} · RaftMetrics`;
     main.replaceChildren(el("p", { class: "note", role: "status" }, "Loading…"));
     open(main, parameters, here.leave.signal).then((board) => {
       here.board = board;

@@ -4,6 +4,7 @@ import { request } from "../base/api.js";
 import { needsVersion2 } from "../query/query.js";
 
 const attemptsMax = 3; // if others change the dashboard concurrently
+const olderNode = "This node has an older release, which lacks a setting of a panel. Save it after the upgrade.";
 
 // dashboardPath returns the path of a dashboard in the API.
 export const dashboardPath = (name) => `/dashboards/${encodeURIComponent(name)}`;
@@ -36,11 +37,33 @@ export async function updateDashboard(name, edit) {
     try {
       return await request(dashboardPath(name), { method: "PUT", body });
     } catch (failure) {
-      if (failure.code === "invalid_json" && body.version) {
-        throw new Error("This node has an older release, which lacks a setting of the panel. Save it after the upgrade.");
-      }
+      if (failure.code === "invalid_json" && body.version) throw new Error(olderNode);
       if (failure.code !== "document_changed" || attempt === attemptsMax) throw failure;
     }
+  }
+}
+
+// saveAs stores a dashboard under a name that is not in use.
+export function saveAs(name, { charts = [], variables, omitted, imported, version }) {
+  return updateDashboard(name, ({ revision }) => {
+    if (revision !== 0) throw new Error("A dashboard with this name exists. Choose another name.");
+    return { charts, variables, omitted, imported, version };
+  });
+}
+
+// renameDashboard deletes the original only after its copy is stored, so a failure leaves both.
+export async function renameDashboard(from, to) {
+  if (from === to) return;
+  const original = await request(dashboardPath(from));
+  if (original.charts.some(({ questions }) => questions === "")) throw new Error(olderNode); // its placeholders
+  await saveAs(to, original);
+  try {
+    const { revision } = await request(dashboardPath(from));
+    if (revision !== original.revision) throw new Error("Somebody else has just changed it.");
+    await request(dashboardPath(from), { method: "DELETE" });
+  } catch (failure) {
+    if (failure.code === "document_unknown") return;
+    throw new Error(`It is saved as “${to}”, but “${from}” may still exist. ${failure.message}`);
   }
 }
 

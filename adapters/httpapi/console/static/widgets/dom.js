@@ -61,15 +61,25 @@ export function keepFocus(root, change) {
 export function copyButton(text, label = "Copy") {
   const button = el("button", { type: "button", class: "quiet", onclick: copy }, label);
   async function copy() {
-    try {
-      await navigator.clipboard.writeText(text());
-      button.textContent = "Copied";
-    } catch {
-      button.textContent = "Select it to copy";
-    }
+    const copied = await navigator.clipboard?.writeText(text()).then(() => true, () => false);
+    button.textContent = copied || copyBySelection(text(), button) ? "Copied" : "The browser forbids copying";
     setTimeout(() => { button.textContent = label; }, 1500);
   }
   return button;
+}
+
+// copyBySelection also works without TLS, where browsers have no navigator.clipboard. Its field is beside the button,
+// because nothing outside a modal dialog can be selected.
+function copyBySelection(text, button) {
+  const source = el("textarea", { class: "unseen", readonly: true });
+  source.value = text;
+  button.after(source);
+  source.focus({ preventScroll: true });
+  source.select();
+  const copied = document.execCommand("copy");
+  source.remove();
+  button.focus();
+  return copied;
 }
 
 // dialog opens a modal form with children, and a submit button labelled action. onSubmit(signal) may be async: what it
