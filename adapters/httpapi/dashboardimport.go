@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/chartparams"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
@@ -106,13 +108,41 @@ func (s *Server) readDashboardFile(
 	if !hasCharts {
 		return grafana.Convert(file)
 	}
-	own := dashboardJSON{Variables: []variableJSON{}} // a file without variables replaces the stored ones, too
+	d, err := decodeExport(file)
+	return grafana.Result{Dashboard: d}, err
+}
+
+// decodeExport reads an export, in which each chart has either questions or their readable form.
+func decodeExport(file []byte) (inbound.Dashboard, error) {
+	var export struct {
+		dashboardJSON
+		Charts []struct {
+			chartJSON
+			Parameters chartparams.Fields `json:"parameters"`
+		} `json:"charts"`
+	}
+	export.Variables = []variableJSON{} // a file without variables replaces the stored ones, too
 	decoder := json.NewDecoder(bytes.NewReader(file))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&own); err != nil {
-		return grafana.Result{}, fault.Newf(fault.Invalid, "invalid_dashboard",
+	if err := decoder.Decode(&export); err != nil {
+		return inbound.Dashboard{}, fault.Newf(fault.Invalid, "invalid_dashboard",
 			"the file has charts, but is not a dashboard that this release can read: %s", fault.Shorten(err.Error()))
 	}
+	own := export.dashboardJSON
 	own.Revision = 0
-	return grafana.Result{Dashboard: own.dashboard()}, nil
+	for i, chart := range export.Charts {
+		if chart.Parameters != nil {
+			path := fmt.Sprintf("charts[%d].parameters", i)
+			if chart.Queries != "" {
+				return inbound.Dashboard{}, fault.Field(path, "is given beside questions", "only one of them")
+			}
+			queries, err := chart.Parameters.Encode(path)
+			if err != nil {
+				return inbound.Dashboard{}, err
+			}
+			chart.Queries = queries
+		}
+		own.Charts = append(own.Charts, chart.chartJSON)
+	}
+	return own.dashboard(), nil
 }

@@ -54,4 +54,14 @@ func TestDashboardCommands(t *testing.T) {
 	write("export.json", exported)
 	f(0, "1 of 1 panel", "import", "export.json")
 	f(0, exported, "export", name)
+
+	readable := f(0, `"promql": "first"`, "export", name, "--readable")
+	write("readable.json", "\ufeff"+strings.ReplaceAll(readable, "\n", "\r\n"))
+	f(0, "1 of 1 panel", "import", "readable.json", "--replace")
+	f(0, exported, "export", name)
+	write("readable.json", strings.Replace(readable, `"promql": "first"`, `"promql": "a + b"`, 1))
+	f(0, "1 of 1 panel", "import", "readable.json", "--replace")
+	f(0, "promql=a+%2B+b", "export", name)
+	write("readable.json", strings.Replace(readable, `"parameters"`, `"questions": "metric=a", "parameters"`, 1))
+	f(1, "charts[0].parameters", "import", "readable.json", "--replace")
 }

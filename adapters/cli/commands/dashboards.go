@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/chartparams"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -55,6 +56,7 @@ func (c *factory) dashboards() *cobra.Command {
 		Use: "export NAME", Short: "print a dashboard as JSON that import reads, but Grafana does not",
 		ValidArgsFunction: names,
 	}, runExportDashboard)
+	export.Flags().Bool("readable", false, "write each panel's queries and settings as fields, to edit and review them")
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "remove a dashboard", ValidArgsFunction: names,
 	}, runRemoveDashboard)
@@ -165,11 +167,18 @@ func runExportDashboard(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	readable, _ := s.cmd.Flags().GetBool("readable") // the command has this flag
 	delete(dashboard, "revision")
 	charts, _ := dashboard["charts"].([]any)
 	for _, chart := range charts {
-		if fields, _ := chart.(map[string]any); fields["questions"] == "" { // a placeholder for older releases
+		fields, _ := chart.(map[string]any)
+		query, _ := fields["questions"].(string)
+		if query == "" { // a placeholder for older releases
 			return errors.New("the server's release cannot read this dashboard; export it from a newer node")
+		}
+		if parameters, ok := chartparams.Decode(query); ok && readable {
+			fields["parameters"] = parameters
+			delete(fields, "questions")
 		}
 	}
 	out := s.rawOutput()
