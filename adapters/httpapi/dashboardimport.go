@@ -106,7 +106,9 @@ func (s *Server) readDashboardFile(
 		return grafana.Result{}, err
 	}
 	if !hasCharts {
-		return grafana.Convert(file)
+		result, err := grafana.Convert(file)
+		result.Dashboard.Charts = grafana.StatsFirst(result.Dashboard.Charts)
+		return result, err
 	}
 	d, err := decodeExport(file)
 	return grafana.Result{Dashboard: d}, err

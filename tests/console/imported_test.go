@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestImportedDashboard takes a file of Grafana from the dialog to its numbers, and edits it.
@@ -66,4 +68,27 @@ func TestImportedDashboard(t *testing.T) {
 	u.visit("#/dashboards?name=Endless")
 	u.see("$site: The regular expression failed: it took more than")
 	stats("")
+}
+
+// TestImportedLayout has stats and charts in turns, as an author places them side by side.
+func TestImportedLayout(t *testing.T) {
+	nodetest.Long(t)
+	u := open(t, serve(t).URL)
+	var panels []string
+	for _, title := range strings.Fields("graph:a stat:B graph:c stat:D graph:e row:Row graph:f stat:G") {
+		kind, name, _ := strings.Cut(title, ":")
+		panels = append(panels, fmt.Sprintf(`{"type":%q,"title":%q,"targets":[{"expr":"vector(1)"}]}`, kind, name))
+	}
+	u.callAPI(http.MethodPost, "/dashboards?name=wide", `{"panels":[`+strings.Join(panels, ",")+`]}`)
+	u.must(u.page.Look(1920, 1600, false))
+	u.visit("#/dashboards?name=wide")
+	u.awaitPanels(panelTitles, "B|D|a|c|e|G|f")
+	u.wantText("new Set([...document.querySelector('.chart-grid').children].map((p) => p.offsetTop)).size", "1")
+
+	u.click("Edit the dashboard")
+	u.script(`document.querySelectorAll("[aria-label='Move later']")[1].click();`)
+	u.awaitPanels(panelTitles, "B|a|D|c|e|G|f")
+	u.callAPI(http.MethodPost, "/dashboards?name=copy", u.callAPI(http.MethodGet, "/dashboards/wide", ""))
+	u.visit("#/dashboards?name=copy")
+	u.awaitPanels(panelTitles, "B|a|D|c|e|G|f")
 }
