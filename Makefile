@@ -309,6 +309,14 @@ test-arm: build-arm # run the program for arm64 (needs Linux 6.7, and Debian's q
 	$(EMULATED) ./tests/releases -run '^TestStored$$' -binary $(ARM)
 	$(EMULATED) ./tests/cluster -run '^TestMixedArchitectures$$' -foreign $(ARM)
 
+.PHONY: test-wall test-firefox
+test-wall: build bin/released # keep a dashboard open behind the load balancer during an upgrade and failures
+	$(TEST) -count=1 -timeout 20m -v ./tests/console -run '^TestWall$$' \
+		-binary $(CURDIR)/bin/raftmetrics -release $(CURDIR)/bin/released
+test-firefox: build # use the console in Firefox, in a network of its own; needs root
+	$(TEST) -count=1 -exec $(CURDIR)/tests/isolate.sh -v ./tests/console -run '^TestFirefox$$' \
+		-binary $(CURDIR)/bin/raftmetrics -firefox
+
 .PHONY: screenshots
 screenshots: build # take the screenshots of the console in docs/images (needs Debian's chromium, pngquant and fonts-inter)
 	$(GO) run ./tests/console/pictures

@@ -29,7 +29,7 @@ func (u *user) loseRequest(pattern string) {
 			if (!new RegExp(%q).test(url)) return send(url, options);
 			window.fetch = send;
 			window.lost = options.signal;
-			return new Promise((_, reject) => lost.addEventListener("abort", reject));
+			return new Promise((_, reject) => lost.addEventListener("abort", () => reject(lost.reason)));
 		};`, pattern))
 }
 

@@ -59,12 +59,12 @@ export class Job {
     try {
       await load(attempt.stop.signal);
     } finally {
-      if (this.#attempt === attempt) this.#finish(asOf);
+      if (this.#attempt === attempt) this.finish(asOf);
     }
   }
 
   /** @param {number} asOf */
-  #finish(asOf) {
+  finish(asOf) {
     const duration = this.runningFor;
     // One slow load after a quick one has waited, as for a failover. That must not stop a display for minutes.
     const cost = Math.min(duration, this.#lastDuration);
@@ -80,7 +80,7 @@ export class Job {
   abortIfOverdue() {
     if (this.runningFor < this.#deadline) return;
     this.#deadline = Math.min(2 * this.#deadline, deadlineMax);
-    this.#abort();
+    this.abort();
   }
 
   /** forgetCost is for an outage, in which the duration of a load says nothing about its query. */
@@ -91,12 +91,12 @@ export class Job {
 
   /** reset aborts the load, and makes the next one due. */
   reset() {
-    this.#abort();
+    this.abort();
     this.#deadline = deadlineMin;
     this.hasResult = false;
   }
 
-  #abort() {
+  abort() {
     this.#attempt?.stop.abort();
     this.#attempt = undefined;
   }

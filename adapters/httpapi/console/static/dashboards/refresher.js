@@ -25,7 +25,7 @@ const inFlightMax = 4; // queries; more would wait for the browser's six connect
 const slowAfter = 2 * units.s; // from then on, other panels do not wait for a load
 const roundMax = 5 * units.s;
 const outageRetry = 15 * units.s;
-const oldAfterIntervals = 2.5; // one refresh may be missed
+const oldAfterIntervals = 2.25; // one refresh may be missed, and the mark is visible before the third
 const oldAfterMin = 10 * units.s;
 
 const lengthOf = (/** @type {string} */ interval) => milliseconds(interval) || Infinity;
@@ -87,16 +87,16 @@ export class Refresher {
   /** update waits for no request, so one that hangs stops neither the other loads nor the marks. */
   update() {
     if (this.#signal.aborted) return;
-    this.#dropRemoved();
+    this.dropRemoved();
     for (const job of [this.#preparation, ...this.#jobs.values()]) job.abortIfOverdue();
-    this.#prepareIfDue();
+    this.prepareIfDue();
     const inView = new Set(this.#board.panelsInView());
-    if (this.isPrepared) this.#enqueue(inView);
-    this.#startWaiting();
-    this.#showAges(inView);
+    if (this.isPrepared) this.enqueue(inView);
+    this.startWaiting();
+    this.showAges(inView);
   }
 
-  #dropRemoved() {
+  dropRemoved() {
     const all = new Set(this.#board.allPanels());
     for (const [panel, job] of this.#jobs) {
       if (all.has(panel)) continue;
@@ -106,30 +106,30 @@ export class Refresher {
   }
 
   /** @param {Panel} panel */
-  #jobOf(panel) {
+  jobOf(panel) {
     const job = this.#jobs.get(panel) ?? new Job();
     this.#jobs.set(panel, job);
     return job;
   }
 
-  #prepareIfDue() {
+  prepareIfDue() {
     // A variable that changes each time would otherwise abort a slow panel before its first result.
     if ([...this.#jobs.values()].some((job) => job.isRunning && !job.hasResult)) return;
     const interval = Math.min(...this.#board.intervals().map(lengthOf));
     if (!isDue(this.#preparation, interval, this.#board.root)) return;
-    this.#run(this.#preparation, (signal) => this.#board.prepare(signal));
+    this.run(this.#preparation, (signal) => this.#board.prepare(signal));
   }
 
   /** @param {Set<Panel>} inView */
-  #enqueue(inView) {
+  enqueue(inView) {
     const due = new Set([...inView].filter((panel) =>
-      isDue(this.#jobOf(panel), lengthOf(this.#board.intervalOf(panel)), panel.root)));
+      isDue(this.jobOf(panel), lengthOf(this.#board.intervalOf(panel)), panel.root)));
     const earlier = [...this.#waiting].filter((panel) => due.has(panel));
     if (due.size > earlier.length || clock() - this.#round.began > roundMax) this.#round = new Round();
     this.#waiting = new Set([...earlier, ...due]);
   }
 
-  #startWaiting() {
+  startWaiting() {
     for (const panel of this.#waiting) {
       const running = [...this.#jobs].filter(([, job]) => job.isRunning);
       const inFlight = running.reduce((sum, [{ cost }]) => sum + cost, 0);
@@ -141,7 +141,7 @@ export class Refresher {
       }
       this.#waiting.delete(panel);
       const shared = this.#round.rangeOf(panel);
-      this.#run(this.#jobOf(panel), (signal) => panel.load(shared, signal), this.#round.began);
+      this.run(this.jobOf(panel), (signal) => panel.load(shared, signal), this.#round.began);
     }
   }
 
@@ -150,14 +150,14 @@ export class Refresher {
    * @param {(signal: AbortSignal) => Promise<void>} load
    * @param {number} [asOf]
    */
-  async #run(job, load, asOf) {
+  async run(job, load, asOf) {
     await job.run(load, asOf);
     if (isDown()) job.forgetCost();
     this.update();
   }
 
   /** @param {Set<Panel>} inView */
-  #showAges(inView) {
+  showAges(inView) {
     let oldest = Infinity;
     for (const [panel, job] of this.#jobs) {
       const isSeen = inView.has(panel) && !document.hidden;
