@@ -2021,7 +2021,7 @@ components:
         name: {type: string}
         revision: {type: integer, description: Increases with each change}
         imported: {type: boolean, description: It came from Grafana}
-        version: {type: integer, description: "2 if it has settings that older releases lack"}
+        version: {type: integer, description: "2 or 3 if it has settings that older releases lack"}
         omitted: {$ref: "#/components/schemas/OmittedPanels"}
         charts: {$ref: "#/components/schemas/Charts"}
         variables: {$ref: "#/components/schemas/Variables"}

@@ -1,6 +1,7 @@
 package dashboards
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -18,6 +19,8 @@ type page struct {
 	Imported *page `json:"imported,omitempty"`
 	// Version2 likewise hides a page from the releases before that version. It may contain Imported.
 	Version2 *page `json:"version2,omitempty"`
+	// Version3 takes the place of Version2 for a page of that version.
+	Version3 *page `json:"version3,omitempty"`
 }
 
 // placeholders are what older releases show of an imported dashboard. Every release rejects a chart without queries,
@@ -27,7 +30,7 @@ var placeholders = []chart{
 	{Title: "This node cannot show or edit it. It is still stored, and opens on an upgraded node."},
 }
 
-var version2Placeholders = []chart{
+var versionPlaceholders = []chart{
 	{Title: "This dashboard has newer settings, and needs a newer release of RaftMetrics."},
 	placeholders[1],
 }
@@ -82,8 +85,11 @@ func encode(d inbound.Dashboard) (outbound.Document, error) {
 	if d.Imported {
 		content = &page{Charts: placeholders, Imported: content}
 	}
-	if d.Version > 0 {
-		content = &page{Charts: version2Placeholders, Version2: content}
+	switch d.Version {
+	case 2:
+		content = &page{Charts: versionPlaceholders, Version2: content}
+	case 3:
+		content = &page{Charts: versionPlaceholders, Version3: content}
 	}
 	encoded, err := json.Marshal(content)
 	if err != nil {
@@ -97,8 +103,8 @@ func decode(d outbound.Document) (inbound.Dashboard, error) {
 	if err := json.Unmarshal(d.Content, &content); err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("read dashboard %q: %w", d.Name, err)
 	}
-	if content.Version2 != nil {
-		content = *content.Version2
+	if hidden := cmp.Or(content.Version3, content.Version2); hidden != nil {
+		content = *hidden
 	}
 	all := inbound.Dashboard{Name: d.Name, Revision: d.Revision, Imported: content.Imported != nil}
 	if all.Imported {

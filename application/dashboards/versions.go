@@ -23,14 +23,18 @@ func usesImportedFields(d inbound.Dashboard) bool {
 var importedParameter = regexp.MustCompile(
 	`(^|&|also=|%26)((reduce|mappings)(=|%3D)|unit(=|%3D)(\d|(si|suffix)[:%]))`)
 
-// version2Parameters are the parameters of charts and queries that older consoles drop when they edit a panel.
-var version2Parameters = []string{"bar", "columns", "decimals", "figures", "levels", "own_range", "ref"}
+// newParameters are the parameters of charts and queries that each version added. The consoles before it drop them when
+// they edit a panel.
+var newParameters = map[int][]string{
+	2: {"bar", "columns", "decimals", "figures", "levels", "own_range", "ref"},
+	3: {"compare"},
+}
 
-// countVersion2 returns how many charts have one of version2Parameters.
-func countVersion2(charts []inbound.Chart) (count int) {
+// countUsing returns how many charts have one of the parameters that a version added.
+func countUsing(version int, charts []inbound.Chart) (count int) {
 	hasOne := func(query string) bool {
 		parameters, _ := url.ParseQuery(query) // skips what is malformed
-		return slices.ContainsFunc(version2Parameters, parameters.Has)
+		return slices.ContainsFunc(newParameters[version], parameters.Has)
 	}
 	for _, c := range charts {
 		parameters, _ := url.ParseQuery(c.Queries)
@@ -43,9 +47,12 @@ func countVersion2(charts []inbound.Chart) (count int) {
 
 // versionOf returns the version that the content of a dashboard needs, or 0.
 func versionOf(d inbound.Dashboard) int {
+	if countUsing(3, d.Charts) > 0 {
+		return 3
+	}
 	listsSeries := func(v inbound.Variable) bool { return v.Kind == inbound.VariableSeries }
-	if len(d.Omitted) > 0 || slices.ContainsFunc(d.Variables, listsSeries) || countVersion2(d.Charts) > 0 {
-		return inbound.DashboardVersion
+	if len(d.Omitted) > 0 || slices.ContainsFunc(d.Variables, listsSeries) || countUsing(2, d.Charts) > 0 {
+		return 2
 	}
 	return 0
 }
@@ -58,9 +65,14 @@ func checkClient(change, current inbound.Dashboard) error {
 		return fault.Field("imported", "is missing in a change of an imported dashboard", "true; "+advice)
 	}
 	isEdit := len(change.Charts) == len(current.Charts)
-	if change.Version < current.Version && isEdit && countVersion2(change.Charts) < countVersion2(current.Charts) {
-		return fault.Field("version", "is missing in a change that removes newer settings from a panel",
-			fmt.Sprintf("%d; %s", current.Version, advice))
+	for version := range newParameters {
+		if change.Version >= version || !isEdit {
+			continue
+		}
+		if countUsing(version, change.Charts) < countUsing(version, current.Charts) {
+			return fault.Field("version", "is missing or too low in a change that removes newer settings from a panel",
+				fmt.Sprintf("%d; %s", current.Version, advice))
+		}
 	}
 	return nil
 }

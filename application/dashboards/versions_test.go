@@ -68,6 +68,34 @@ func TestNewerSettingsAreHiddenFromOlderReleases(t *testing.T) {
 	}
 }
 
+func TestOlderReleasesDropNoComparison(t *testing.T) {
+	const plain = "metric=a&figures=max"
+	charts := []inbound.Chart{{Queries: plain + "&compare=1w"}}
+	s, document := serviceWith(t, inbound.Dashboard{Charts: charts})
+	if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Version != 3 || !cmp.Equal(got.Charts, charts) {
+		t.Errorf("Dashboard = %+v, %v, want version 3 with %v", got, err, charts)
+	}
+	var released struct {
+		Charts   []struct{ Questions string }
+		Version2 any
+	}
+	if err := json.Unmarshal(document.Content, &released); err != nil {
+		t.Fatal(err)
+	}
+	if released.Version2 != nil || !cmp.Equal(released.Charts, make([]struct{ Questions string }, 2)) {
+		t.Errorf("an older release reads %+v, want two charts that it cannot save", released)
+	}
+
+	edit := inbound.Dashboard{Revision: 1, Version: 2, Charts: []inbound.Chart{{Queries: plain}}}
+	if _, err := s.SetDashboard(t.Context(), edit); fault.KindOf(err) != fault.Invalid {
+		t.Errorf("an edit by an older console: %v, want it rejected", err)
+	}
+	edit.Version = 3
+	if got, err := s.SetDashboard(t.Context(), edit); err != nil || got.Version != 2 {
+		t.Errorf("SetDashboard = %+v, %v, want version 2 again", got, err)
+	}
+}
+
 func TestOlderClientsLoseNoSettings(t *testing.T) {
 	omitted := []inbound.OmittedPanel{{Panel: "Log", Reason: "logs"}}
 	change := func(version int, queries ...string) error {
@@ -96,7 +124,7 @@ func TestOlderClientsLoseNoSettings(t *testing.T) {
 	}
 	for name, err := range map[string]error{
 		"an edit by an older console": change(0, "metric=a", "metric=b"),
-		"a later version":             change(3, "metric=b"),
+		"a later version":             change(4, "metric=b"),
 	} {
 		if fault.KindOf(err) != fault.Invalid {
 			t.Errorf("%s: %v, want it rejected", name, err)
