@@ -110,7 +110,7 @@ func barsOfPeriods(u *user, _ *node.Process) {
 		"rate(orders_total[1d]) * 3600 * 24":    "[2400 2400]",
 		"orders_total - orders_total offset 1d": "[2400 2400]",
 	} {
-		if got := fmt.Sprintf("%.0f", u.draw(bars(promql, "&step=1d&span=1d"), "").Values); got != want {
+		if got := fmt.Sprintf("%.0f", u.draw(bars(promql, "&step=1d&span=2d"), "").Values); got != want {
 			u.t.Errorf("the daily bars of %s are %s, want %s", promql, got, want)
 		}
 	}

@@ -144,7 +144,7 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 	u.click("Add a query")
 	u.write("[name=metric-2]", "memory_bytes")
 	u.press(kb.Enter)
-	u.see("avg of load by host, memory_bytes", "3 lines", "avg of load: a", "3 GiB")
+	u.see("avg of load by host, memory_bytes", "3 lines", "a: avg of load", "3 GiB")
 	u.click("Add a query")
 	u.write("[name=metric-3]", "orders_total")
 	u.press(kb.Enter)

@@ -67,6 +67,7 @@ func TestReports(t *testing.T) {
 	u := open(t, p.URL)
 	u.run("all functions use calendar windows", calendarFunctions)
 	u.run("the tabs give the form's values", exactTabs)
+	u.run("SQL has the aggregations that PromQL lacks", aggregateTab)
 	u.run("days can be saved as dates", plainDates)
 	u.run("differences are explained", explainedDifferences)
 	u.run("missing series are counted", missingSeries)
@@ -176,7 +177,7 @@ func everyAggregationIsTranslated(t *testing.T, u *user) {
 			chart := u.draw(threeDays+"metric=heat&agg="+name, mode)
 			isWeighted := name == "time_avg" || name == "integral" || name == "duration"
 			admits := strings.Contains(strings.Join(chart.Warnings, " "), "has no equivalent of "+name)
-			if len(chart.Values) == 0 || admits != isWeighted {
+			if len(chart.Values) == 0 || admits != (isWeighted && mode == "promql") {
 				t.Errorf("%s in %s has the values %v and the warnings %q", name, mode, chart.Values, chart.Warnings)
 			}
 		}
@@ -276,6 +277,27 @@ func exactTabs(t *testing.T, u *user) {
 	}
 }
 
+func aggregateTab(t *testing.T, u *user) {
+	t.Helper()
+	plain := strings.NewReplacer(".000+02:00", "", ".000+01:00", "", ".000000", "", ",false", "")
+	for _, search := range []string{
+		threeDays + "metric=ticks_total&agg=increase",
+		threeDays + "metric=ticks_total&agg=rate",
+		threeDays + "metric=heat&agg=duration&hold=2h&filter=room%3Da&filter=room%3Db&filter=room!%3Dit's",
+		threeDays + "metric=usage&agg=integral&hold=forever&filter=customer%3D~c1.",
+		threeDays + "metric=heat&agg=time_avg&hold=2h&by=room&view=table",
+		twoMonths + "metric=ticks_total&agg=delta",
+		"zone=Europe/Berlin&from=2025-10-25T09:30&to=2025-10-27T05:00&window=1w&metric=ticks_total&agg=increase",
+		"zone=Europe/Berlin&from=2025-10-26&to=2025-10-26&window=6h&metric=ticks_total&agg=increase",
+	} {
+		want := plain.Replace(joinRecords(u.export(search)))
+		if got := plain.Replace(u.switchTab("SQL")); got != want {
+			t.Errorf("%s in SQL has\n%s, want\n%s", search, got, want)
+		}
+		u.wantText(warningsText, "")
+	}
+}
+
 func explainedDifferences(t *testing.T, u *user) {
 	t.Helper()
 	f := func(query, language, warning string) {
@@ -292,7 +314,7 @@ func explainedDifferences(t *testing.T, u *user) {
 	u.see("To alert on calls_total, choose sum")
 	f("metric=calls_total&agg=max", "PromQL", "running totals")
 	f("metric=heat&agg=p95", "PromQL", "interpolates p95 for each series")
-	f("metric=ticks_total&agg=increase&view=table", "SQL", "PromQL extrapolates")
+	f("metric=ticks_total&agg=increase&view=table", "PromQL", "PromQL extrapolates")
 	f("metric=heat&agg=series_avg", "SQL", "dated by the end of fixed steps")
 	f("mode=sql&sql=SELECT+time_bucket($window,time),sum(value)+FROM+orders+GROUP+BY+1", "", "has windows in UTC")
 	f("mode=promql&promql=avg_over_time(heat[$__interval])", "", "covers the 1d before its time")

@@ -45,6 +45,10 @@ interface Query {
   stack: string;
   /** As thresholds.js reads them. */
   thresholds: string;
+  /** The columns of the legend; see figures.js. */
+  figures: string;
+  /** How long before the time range the period to compare with is; see comparison.js. */
+  compare: string;
   /** Of the samples, for the span "all". The copies of a chart share this object, and no URL has it. */
   extent: Partial<TimeRange>;
   /** Set by a dashboard that has resolved a relative start into from. */
@@ -101,6 +105,8 @@ interface InstantRow {
   level?: string;
   /** The time of the value, if its series has ended. */
   asOf?: number;
+  /** The value of the period that a stat is compared with, or null. */
+  earlier?: { label: string, value: unknown, text?: string };
 }
 
 /** A row of an SQL result. */

@@ -25,8 +25,8 @@ test("bars and ticks are on the boundaries of months", () => {
   assert.deepEqual([march - 1, march, april].map((time) => layout.barAt(time)), [0, null, 1]);
 });
 
-test("the bar of a step of PromQL ends at its time", () => {
-  assert.deepEqual(periods([10, 20, 23]), [[0, 10], [10, 20], [20, 23]]);
+test("a bar is as wide as its step, also if all bars begin months", () => {
+  assert.deepEqual(periods([february, april]), [[february, february + 10], [april, april + 10]]);
 });
 
 test("a stack covers the sums on both sides of 0, without a hole or an overlap", (t) => {
@@ -57,8 +57,12 @@ test("an area ends at a gap, and the one above keeps its thickness", () => {
 test("queries that end at different times are stacked to the end", () => {
   const lines = [line([1, 2, null], { query: 0 }), line([10, null, 20], { query: 1 })];
   assert.deepEqual(areasOf([10, 17, 18], lines)[1].map(({ tip }) => tip), [11, 22, 22]);
-  const bars = new Layout([10, 17, 18], lines, { bars: true, stacked: true });
-  assert.deepEqual([...bars.piecesAt(2).values()].map(({ tip }) => tip), [2, 22]);
+});
+
+test("bars of queries with other days are stacked where they overlap", () => {
+  const lines = [line([2, null], { query: 0 }), line([null, 20], { query: 1 })];
+  const bars = new Layout([9, 10], lines, { bars: true, stacked: true });
+  assert.deepEqual([...bars.piecesAt(1).values()].map(({ tip }) => tip), [2, 22]);
 });
 
 test("a series is not added to its replacement", () => {

@@ -6,7 +6,7 @@ import { tilesOf } from "../../../adapters/httpapi/console/static/chart/tiles.js
 import { valueText } from "../../../adapters/httpapi/console/static/chart/values.js";
 import { arranged, parseColumns } from "../../../adapters/httpapi/console/static/query/columns.js";
 import { merged } from "../../../adapters/httpapi/console/static/query/merge.js";
-import { needsVersion2, read } from "../../../adapters/httpapi/console/static/query/query.js";
+import { read, versionOf } from "../../../adapters/httpapi/console/static/query/query.js";
 
 test("numbers have separators, and follow decimals", () => {
   const f = (value, unit, decimals, want) => assert.equal(valueText({ value, unit, decimals }), want);
@@ -59,13 +59,7 @@ test("bars and shares", () => {
 
 test("an hour that has just begun lowers no mean", () => {
   assert.deepEqual(figuresOf({ values: [90, null, 110, 4], additive: true, partial: [4] }, [1, 2, 3, 4]),
-    { last: 4, max: 110, mean: 100, min: 90 });
-});
-
-test("a bar before the time range is in no figure", () => {
-  const f = (line) => figuresOf({ values: [400, 100, 100], step: 10, ...line }, [0, 10, 20], { from: 3, bars: true });
-  assert.deepEqual(f({}), { last: 100, max: 100, mean: 100, min: 100 });
-  assert.equal(f({ window: "10ms" }).max, 400); // which begins at its time
+    { last: 4, max: 110, mean: 100, min: 90, total: 204 });
 });
 
 test("columns outlast the removal and the addition of a query", () => {
@@ -83,6 +77,7 @@ test("a merge ignores filtered labels, unless it would pair unrelated values", (
 });
 
 test("only newer settings need a newer node", () => {
-  assert.equal(needsVersion2("metric=up&thresholds=1:ok&reduce=max"), false);
-  assert.equal(needsVersion2("metric=up&also=metric%3Dup%26decimals%3D0"), true);
+  assert.equal(versionOf("metric=up&thresholds=1:ok&reduce=max"), 0);
+  assert.equal(versionOf("metric=up&also=metric%3Dup%26decimals%3D0"), 2);
+  assert.equal(versionOf("metric=up&decimals=0&compare=1w"), 3);
 });

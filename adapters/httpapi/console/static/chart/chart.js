@@ -2,7 +2,7 @@
 
 import { moment, period } from "../base/format.js";
 import { inTable } from "../base/unit.js";
-import { valueNear } from "../query/lines.js";
+import { bothPeriods, valueNear } from "../query/lines.js";
 import { announce, el } from "../widgets/dom.js";
 import { signOf, totalOf } from "./layout.js";
 import { lineMark, lineStyle, neutralSlot, palette, slotsOf } from "./palette.js";
@@ -125,33 +125,37 @@ export class Chart {
       pen.fillStyle = this.plot.palette.selection;
       pen.fillRect(left, this.plot.top, right - left, this.plot.height);
       const [own, ...others] = new Set(rows.map((row) => row.line.period));
+      const last = Math.min(bar.end, rows[0]?.line.until);
       const title = own === undefined || others.length > 0 ? period(bar, this.plot.layout.calendar) :
-        period({ start: bar.end - own, end: bar.end });
+        period({ start: last - own, end: last });
       this.fillTip(time, rows, (left + right) / 2, title);
       return;
     }
     const x = this.plot.x(time);
     pen.strokeStyle = this.plot.palette.soft;
     stroke(pen, [[Math.round(x) + 0.5, this.plot.top], [Math.round(x) + 0.5, this.plot.top + this.plot.height]]);
-    for (const row of rows.filter(({ tip, line }) => this.plot.covers(tip, line))) {
+    for (const row of rows.filter(({ value, tip, line }) => value !== null && this.plot.covers(tip, line))) {
       pen.fillStyle = row.style.color;
       fillDot(pen, x, this.plot.y(row.tip, row.line), 3);
     }
     this.fillTip(time, rows, x, moment(time));
   }
 
-  // rowsAt returns the values at a window from top to bottom, with the pixels that each covers in a stack.
+  // rowsAt returns the values at a window from top to bottom, with the pixels that each covers in a stack. In a
+  // comparison each has the earlier value, and one of the two may be null.
   rowsAt(cursor) {
     const { plot, data } = this;
-    const pieces = plot.layout.piecesAt(cursor);
+    const pieces = new Map([...plot.layout.piecesAt(cursor), ...(plot.layout.earlier?.piecesAt(cursor) ?? [])]);
+    const valueOf = (line) => {
+      if (!pieces.has(line) || this.span.shares) return valueNear(line, data.times, cursor);
+      return pieces.get(line) ? signOf(line) * pieces.get(line).value : null;
+    };
     return data.lines.flatMap((line, i) => {
-      const piece = pieces.get(line);
-      const ofPiece = piece ? signOf(line) * piece.value : null;
-      const value = plot.layout.fills(line) && !this.span.shares ? ofPiece : valueNear(line, data.times, cursor);
-      const { tip = signOf(line) * value, base = tip } = piece ?? {};
-      if (value === null || this.isHidden(line)) return [];
+      const [value, earlier = null] = bothPeriods(line).map(valueOf);
+      if ((value ?? earlier) === null || this.isHidden(line)) return [];
+      const { tip = signOf(line) * (value ?? earlier), base = tip } = pieces.get(line) ?? {};
       const ends = [tip, this.span.stacked ? base : tip].map((end) => plot.y(end, line));
-      return { line, value, tip, top: Math.min(...ends), bottom: Math.max(...ends), style: plot.style(i) };
+      return { line, value, earlier, tip, top: Math.min(...ends), bottom: Math.max(...ends), style: plot.style(i) };
     }).sort((a, b) => a.top - b.top || a.bottom - b.bottom);
   }
 
@@ -162,23 +166,35 @@ export class Chart {
     const filled = rows.filter(({ line }) => this.plot.layout.fills(line));
     const stacks = [...Map.groupBy(filled, ({ line }) => `${signOf(line)} ${line.unit}`).values()]
       .filter(({ length }) => length > 1);
-    return stacks.map((stack) => el("div", { class: "total" }, el("span", {}, isWhole ? "Total" : "Total of those shown"),
-      el("b", {}, this.write(stack[0].line, totalOf(stack.map(({ value }) => value))))));
+    const sum = (values) => (values.every((value) => value === null) ? null : totalOf(values));
+    return stacks.map((stack) => {
+      const value = sum(stack.map((row) => row.value));
+      const earlier = stack.every(({ line }) => line.earlier) ? sum(stack.map((row) => row.earlier)) : null;
+      return el("div", { class: "total" }, el("span", {}, isWhole ? "Total" : "Total of those shown"),
+        this.cells({ line: stack[0].line, value, earlier }));
+    });
+  }
+
+  // cells returns the values in a row of the tooltip.
+  cells({ line, value, earlier }) {
+    const isCompared = this.plot.layout.earlier !== undefined;
+    return [el("b", {}, this.write(line, value)), isCompared && el("b", { class: "earlier" }, this.write(line, earlier))];
   }
 
   fillTip(time, rows, x, title) {
     const distance = ({ top, bottom }) => Math.max(top - this.height, this.height - bottom);
     const near = this.height === undefined || rows.length < 2 ? null : rows.reduce((a, b) => (distance(b) < distance(a) ? b : a));
     const totals = this.totals(rows);
+    const compared = this.plot.layout.earlier?.lines[0].label;
     // Of more rows, those around the near one are shown.
-    const rowsMax = Math.max(2, Math.floor(this.root.clientHeight / 19) - 3 - 2 * totals.length);
+    const rowsMax = Math.max(2, Math.floor(this.root.clientHeight / 19) - (compared ? 4 : 3) - 2 * totals.length);
     const first = Math.max(0, Math.min(rows.length - rowsMax, rows.indexOf(near) - (rowsMax >> 1)));
     const isPartial = rows.some(({ line }) => line.partial?.includes(time));
     const entry = (row) => el("div", { class: row === near ? "near" : null },
-      lineMark(el("i", { class: "mark" }), row.style), el("span", {}, row.line.name),
-      el("b", {}, this.write(row.line, row.value)));
+      lineMark(el("i", { class: "mark" }), row.style), el("span", {}, row.line.name), this.cells(row));
     const heading = el("strong", {}, title, isPartial && el("span", {}, " (partial)"));
     this.tip.replaceChildren(heading, ...rows.slice(first, first + rowsMax).map(entry));
+    if (compared && rows.length > 0) heading.after(el("p", { class: "earlier" }, compared));
     if (rows.length === 0) this.tip.append(el("div", {}, "no samples"));
     if (rows.length > rowsMax) this.tip.append(el("div", {}, `${rows.length - rowsMax} more`));
     this.tip.append(...totals);
@@ -238,7 +254,8 @@ export class Chart {
 
   // key moves the cursor among the windows that have values, and zooms with + and -.
   key(event) {
-    const known = this.data.times.map((_, i) => i).filter((i) => this.data.lines.some((line) => line.values[i] !== null));
+    const lines = this.data.lines.flatMap(bothPeriods);
+    const known = this.data.times.map((_, i) => i).filter((i) => lines.some((line) => line.values[i] !== null));
     const last = known.length - 1;
     const moves = { ArrowLeft: -1, ArrowRight: 1, PageUp: -20, PageDown: 20, Home: -last, End: last };
     const { from, to } = this.span ?? {};

@@ -4,7 +4,9 @@ import { windowAt } from "../base/calendar.js";
 import { units } from "../base/format.js";
 import { isNumber } from "../base/longnumber.js";
 import { isoInZone, zoneName } from "../base/zone.js";
+import { bothPeriods } from "../query/lines.js";
 import { el, escapeControls } from "../widgets/dom.js";
+import { headingOf } from "./values.js";
 
 const dayFormatKey = "raftmetrics-csv-days";
 
@@ -45,10 +47,12 @@ function isMidnight(value) {
   return Boolean(match) && (match[1] === "" || zoneName() === "UTC");
 }
 
-// ofLines has a row for each time with a value, in the zone in use, and a column for each line.
-function ofLines({ times, lines }) {
+// ofLines has a row for each time with a value, in the zone in use, and a column for each line and period.
+function ofLines({ times, lines: current }) {
+  const lines = current.flatMap(bothPeriods);
+  const header = ["time", ...lines.map((one) => headingOf(one, one.fullName))];
   const rows = times.map((time, i) => [isoInZone(time), ...lines.map(({ allValues }) => allValues[i])]);
-  return [["time", ...lines.map(({ fullName }) => fullName)], ...rows.filter(([, ...values]) => values.some((value) => value !== null))];
+  return [header, ...rows.filter(([, ...values]) => values.some((value) => value !== null))];
 }
 
 function ofRows(rows) {

@@ -1,11 +1,11 @@
 // @ts-check
-// Paints the bars and areas of shapes.js, in the colour and with the dashes that the pen has.
+// Paints the bars and areas of shapes.js, with the colour, opacity and dashes that the pen has.
 
 /**
  * @typedef {object} Frame
  * @property {(time: number) => number} x
  * @property {(value: number) => number} y
- * @property {(index: number) => boolean} isPale whether a value is the total of a partial window
+ * @property {(index: number) => boolean} isPale whether a value may be too low, because its window is partial
  */
 
 const opacity = { bar: 0.9, area: 0.5 };
@@ -22,6 +22,7 @@ const outlinedWidthMin = 4;
  */
 export function paintBars(pen, bars, { x, y, isPale }, { lane, lanes }) {
   const isDashed = pen.getLineDash().length > 0; // another series has the same colour
+  const { globalAlpha } = pen;
   pen.lineWidth = 1;
   bars.forEach((bar, i) => {
     if (bar === null || (bar.value === 0 && bar.base !== 0)) return;
@@ -33,9 +34,9 @@ export function paintBars(pen, bars, { x, y, isPale }, { lane, lanes }) {
     const width = Math.max(1, edge(lane + 1) - left);
     const [top, bottom] = [bar.base, bar.tip].map((value) => Math.round(y(value))).sort((a, b) => a - b);
     const height = Math.max(1, bottom - top);
-    pen.globalAlpha = (isDashed ? opacity.area : opacity.bar) * (isPale(i) ? paleness : 1);
+    pen.globalAlpha = globalAlpha * (isDashed ? opacity.area : opacity.bar) * (isPale(i) ? paleness : 1);
     pen.fillRect(left, bottom - height, width, height);
-    pen.globalAlpha = 1;
+    pen.globalAlpha = globalAlpha;
     if (isDashed && width >= outlinedWidthMin) pen.strokeRect(left + 0.5, top + 0.5, width - 1, height - 1);
   });
 }

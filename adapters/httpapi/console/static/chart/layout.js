@@ -8,7 +8,7 @@ import { areasOf, barsOf, calendarWindows } from "./shapes.js";
 
 /**
  * @typedef {import("./shapes.js").Line &
- *   { name: string, mirrored?: boolean, unstacked?: boolean, isOthers?: boolean }} Line
+ *   { name: string, mirrored?: boolean, unstacked?: boolean, isOthers?: boolean, earlier?: Line }} Line
  * @typedef {import("./shapes.js").Piece} Piece
  */
 
@@ -63,6 +63,9 @@ export class Layout {
     this.#units = [...new Set(lines.map(({ unit }) => unit))];
     this.isFilled = bars || stacked;
     this.lines = this.isFilled ? [...lines].sort(stackOrder) : lines;
+    const earlier = lines.flatMap((line) => line.earlier ?? []);
+    /** @type {Layout | undefined} that of the earlier period of a comparison, which has its own stacks */
+    this.earlier = earlier.length > 0 ? new Layout(times, earlier, { bars, stacked, shares }) : undefined;
     if (!this.isFilled) return;
     const filled = this.lines.filter(({ unstacked }) => !(stacked && unstacked));
     const drawn = filled.map((line) => ({ ...line, values: drawnValues(line) }));
@@ -71,7 +74,8 @@ export class Layout {
     const pieces = bars ? barsOf(times, drawn, { stacked }) : areasOf(times, drawn);
     this.#pieces = new Map(filled.map((line, i) => [line, pieces[i]]));
     if (!bars) return;
-    this.#periods = times.map((_, i) => pieces.find((own) => own[i] !== null)?.[i] ?? null);
+    this.#periods = times.map((_, i) =>
+      pieces.find((own) => own[i] !== null)?.[i] ?? this.earlier?.periodAt(i) ?? null);
     const known = this.#periods.flatMap((bar) => bar ?? []);
     /** The calendar window that each bar covers, if there is one. */
     this.calendar = calendarWindows.find((window) => known.length > 0 && known.every((bar) => isWindow(bar, window)));
@@ -101,12 +105,14 @@ export class Layout {
   }
 
   /**
-   * laneOf returns the place of a line's bars among those that stand side by side.
+   * laneOf returns the place of a line's bars among those that stand side by side. Its earlier bars have the lane
+   * before it.
    * @param {Line} line
    */
   laneOf(line) {
-    if (this.#stacked) return { lane: this.#units.indexOf(line.unit), lanes: this.#units.length };
-    return { lane: this.lines.indexOf(line), lanes: this.lines.length };
+    const place = this.#stacked ? this.#units.indexOf(line.unit) : this.lines.indexOf(line);
+    const { length } = this.#stacked ? this.#units : this.lines;
+    return this.earlier === undefined ? { lane: place, lanes: length } : { lane: 2 * place + 1, lanes: 2 * length };
   }
 
   /**
@@ -129,13 +135,14 @@ export class Layout {
   /**
    * periodAt returns the start and the end of the bars of a time, if it has any.
    * @param {number} index
+   * @returns {Piece | undefined}
    */
   periodAt(index) {
     return this.#periods[index] ?? undefined;
   }
 
   /**
-   * piecesAt returns what each line shows at a time. Queries may date the bars of one period differently.
+   * piecesAt returns what each line shows at a time. The days of one query may be local, and those of another UTC.
    * @param {number} index
    */
   piecesAt(index) {

@@ -2,23 +2,44 @@
 
 import { moment } from "../base/format.js";
 import { inTable } from "../base/unit.js";
+import { bothPeriods } from "../query/lines.js";
 import { el, keepFocus } from "../widgets/dom.js";
 import { figureTitles, figuresOf } from "./figures.js";
 import { lineMark } from "./palette.js";
-import { valueText } from "./values.js";
+import { headingOf, valueText } from "./values.js";
 
 const rowsAtFirst = 200;
 const namesAtOnce = 6;
 const rowsAtOnce = 4; // of figures
 const rowMost = 38; // characters of a name and its values that fit in one row on a phone
-const columns = { name: "Series", min: "Lowest", max: "Highest", mean: "Mean of points", last: "Latest" };
-const numbers = Object.keys(columns).slice(1);
+const usualColumns = { name: "Series", min: "Lowest", max: "Highest", mean: "Mean of points", last: "Latest" };
+
+// columnsOf adds the total where all lines have one, or the chart asks for it.
+function columnsOf({ lines }, { figures = "" }) {
+  const hasTotal = figures.split(",").includes("total") || (lines.length > 0 && lines.every((line) => line.summable));
+  return hasTotal ? { ...usualColumns, total: figureTitles(lines).get("total") } : usualColumns;
+}
+
+// entriesOf returns the figures of each line, and in earlier those of the period that it is compared with.
+const entriesOf = ({ lines, times }) => lines.map((line, index) =>
+  ({ ...figuresOf(line, times), name: line.name, line, index, earlier: line.earlier && figuresOf(line.earlier, times) }));
+
+const markOf = (chart, index) => lineMark(el("i", { class: "mark" }), chart.style(index));
+
+// earlierRows returns the row that follows that of a line in a comparison. cells(figures) returns its values.
+function earlierRows({ line, index, earlier }, chart, cells) {
+  if (earlier === undefined || chart.isHidden(line)) return [];
+  const heading = el("th", { scope: "row", "aria-label": `${line.name}, ${line.earlier.label}` },
+    markOf(chart, index), line.earlier.label);
+  return [el("tr", { class: "earlier" }, heading, cells(earlier))];
+}
 
 // legend returns a sortable table whose rows show, hide and emphasise their lines. If there are very many, only the
 // first are listed until a button shows all.
 export function legend(data, chart) {
-  const rows = data.lines.map((line, index) =>
-    ({ ...figuresOf(line, data.times, chart.span), name: line.name, line, index }));
+  const rows = entriesOf(data);
+  const columns = columnsOf(data, chart.span ?? {});
+  const numbers = Object.keys(columns).slice(1);
   const long = rows.some((row) => numbers.reduce((sum, name) => sum + chart.write(row.line, row[name]).length, row.name.length) > rowMost);
   const body = el("tbody");
   const heads = Object.entries(columns).map(([by, label]) => el("th", { scope: "col" }, el("button", { type: "button", class: "plain", onclick: () => sortBy(by) }, label)));
@@ -27,7 +48,8 @@ export function legend(data, chart) {
     heads.forEach((head, i) => head.setAttribute("aria-sort", Object.keys(columns)[i] !== by ? "none" : down ? "descending" : "ascending"));
     const sorted = rows.toSorted(order(chart.sorted));
     more.hidden = chart.sorted.all || rows.length <= rowsAtFirst;
-    keepFocus(body, () => body.replaceChildren(...(more.hidden ? sorted : sorted.slice(0, rowsAtFirst)).map((row) => tableRow(row, chart, fill))));
+    const listed = more.hidden ? sorted : sorted.slice(0, rowsAtFirst);
+    keepFocus(body, () => body.replaceChildren(...listed.flatMap((row) => tableRows(row, chart, { numbers, fill }))));
   };
   const sortBy = (by) => {
     chart.sorted = { ...chart.sorted, by, down: chart.sorted.by === by ? !chart.sorted.down : by !== "name" };
@@ -36,7 +58,7 @@ export function legend(data, chart) {
   const showAll = () => {
     chart.sorted.all = true;
     fill();
-    body.rows[rowsAtFirst].querySelector("button").focus();
+    body.querySelectorAll("button")[rowsAtFirst].focus();
   };
   const more = el("button", { type: "button", class: "quiet", onclick: showAll }, `Show ${(rows.length - rowsAtFirst).toLocaleString("en")} more`);
   fill();
@@ -66,7 +88,7 @@ function order({ by, down }) {
   return (a, b) => sign * (by === "name" ? a.name.localeCompare(b.name, undefined, { numeric: true }) : (a[by] ?? -Infinity) - (b[by] ?? -Infinity));
 }
 
-function tableRow(row, chart, fill) {
+function tableRows(row, chart, { numbers, fill }) {
   const shown = !chart.isHidden(row.line);
   const toggle = () => {
     if (shown) chart.hidden.add(row.line.key);
@@ -74,47 +96,55 @@ function tableRow(row, chart, fill) {
     chart.draw();
     fill();
   };
-  const mark = lineMark(el("i", { class: "mark" }), chart.style(row.index));
+  const mark = markOf(chart, row.index);
   const title = `Show or hide ${row.line.fullName}`;
   const button = el("button", { type: "button", class: "plain", "aria-pressed": String(shown), onclick: toggle, title },
     mark, row.name);
   const [standOut, end] = [() => chart.emphasise(row.index), () => chart.emphasise(null)];
-  return el("tr", { onpointerenter: standOut, onpointerleave: end, onfocusin: (e) => e.target.matches(":focus-visible") && standOut(), onfocusout: end },
-    el("th", { scope: "row" }, button),
-    numbers.map((name) => el("td", { "data-label": name }, chart.write(row.line, row[name]))));
+  const cells = (figures) =>
+    numbers.map((name) => el("td", { "data-label": name }, chart.write(row.line, figures[name])));
+  const own = el("tr", { onpointerenter: standOut, onpointerleave: end, onfocusin: (e) => e.target.matches(":focus-visible") && standOut(), onfocusout: end },
+    el("th", { scope: "row" }, button), cells(row));
+  return [own, ...earlierRows(row, chart, cells)];
 }
 
 // names tells which line has which colour, where there is no table of them. The list scrolls if it is long, and then
 // starts with the highest peaks, which are what stands out in the chart.
 // figures is the chart's parameter, which adds columns of them.
 export function names(data, chart, figures = "") {
-  const entries = data.lines.map((line, index) => ({ line, index, ...figuresOf(line, data.times, chart.span) }));
-  const shown = figures.split(",").filter((name) => figureTitles.has(name));
+  const entries = entriesOf(data);
+  const titles = figureTitles(data.lines);
+  const shown = figures.split(",").filter((name) => titles.has(name));
   if (entries.length > (shown.length > 0 ? rowsAtOnce : namesAtOnce)) entries.sort(order({ by: "max", down: true }));
   const pointing = ({ line, index }) => ({
     title: line.fullName, onpointerenter: () => chart.emphasise(index), onpointerleave: () => chart.emphasise(null),
   });
-  const nameOf = ({ line, index }) => [lineMark(el("i", { class: "mark" }), chart.style(index)), line.name];
-  const row = (entry) => el("tr", pointing(entry), el("th", { scope: "row" }, nameOf(entry)),
-    shown.map((name) => el("td", {}, valueText({ ...entry.line, value: entry[name] }))));
-  const heads = [el("td"), ...shown.map((name) => el("th", { scope: "col" }, figureTitles.get(name)))];
+  const nameOf = ({ line, index }) => [markOf(chart, index), line.name];
+  const rows = (entry) => {
+    const cells = (of) => shown.map((name) => el("td", {}, valueText({ ...entry.line, value: of[name] })));
+    const own = el("tr", pointing(entry), el("th", { scope: "row" }, nameOf(entry)), cells(entry));
+    return [own, ...earlierRows(entry, chart, cells)];
+  };
+  const heads = [el("td"), ...shown.map((name) => el("th", { scope: "col" }, titles.get(name)))];
   const group = { role: "group", "aria-label": `${entries.length} series` };
   const list = shown.length === 0 ?
     el("div", { class: "name-list", ...group }, entries.map((entry) => el("span", pointing(entry), nameOf(entry)))) :
     el("div", { class: "figure-list", ...group },
-      el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, entries.map(row))));
-  return [keepScroll(list, chart), ...notes(data)];
+      el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, entries.flatMap(rows))));
+  const earlier = shown.length === 0 && data.lines.find((line) => line.earlier)?.earlier;
+  const key = earlier ? [el("p", { class: "legend-note" }, `Lighter: ${earlier.label}`)] : [];
+  return [keepScroll(list, chart), ...key, ...notes(data)];
 }
 
 const linesInValues = 100;
 
 // values is a table of every window, the newest first. It has the first lines when there are very many.
 export function values({ times, lines: all }) {
-  const lines = all.slice(0, linesInValues);
+  const lines = all.slice(0, linesInValues).flatMap(bothPeriods);
   const row = (time, i) => el("tr", {},
     el("th", { scope: "row" }, moment(time), lines.some(({ partial }) => partial.includes(time)) && " (partial)"),
     lines.map((line) => el("td", {}, inTable(line.allValues[i], line.unit, 6))));
-  const table = el("table", {}, el("thead", {}, el("tr", {}, ["Time", ...lines.map((line) => line.name)].map((name) => el("th", { scope: "col" }, name)))),
+  const table = el("table", {}, el("thead", {}, el("tr", {}, ["Time", ...lines.map((line) => headingOf(line, line.name))].map((name) => el("th", { scope: "col" }, name)))),
     el("tbody", {}, times.map(row).reverse()));
-  return lines.length === all.length ? table : el("div", {}, el("p", { class: "soft" }, `The first ${linesInValues} of ${all.length} series. The CSV file has all.`), table);
+  return all.length <= linesInValues ? table : el("div", {}, el("p", { class: "soft" }, `The first ${linesInValues} of ${all.length} series. The CSV file has all.`), table);
 }

@@ -3,6 +3,7 @@
 
 import { dateTick, tick, windowTick } from "../base/format.js";
 import { isDate, stepsOf, wholeOf, withUnit } from "../base/unit.js";
+import { isUnsettled } from "../query/lines.js";
 import { paintArea, paintBars } from "./fills.js";
 import { Layout } from "./layout.js";
 import { lineStyle } from "./palette.js";
@@ -12,6 +13,8 @@ const margin = { top: 10, side: 2, bottom: 28, label: 46 }; // label: at least, 
 const overhang = 4; // of lines and dots beyond the plot
 const toLabel = 10; // from the plot to the labels of an axis
 const labelHeight = 14;
+const earlierOpacity = 0.38;
+const unsettledLine = { opacity: 0.5, dash: [2, 3] };
 
 export class Plot {
   // pen draws on a canvas of width and height. span has the options of Chart.show, styles are the numbers from
@@ -39,7 +42,8 @@ export class Plot {
     const lines = this.shown.filter((line) => line.unit === unit);
     const boundaries = unit === this.data.unit ? this.span.boundaries ?? [] : [];
     const marked = [limit, ...boundaries.map(({ value }) => value), this.layout.isFilled && !this.span.log ? 0 : null];
-    const { least, greatest, above } = extremes([...lines.map((line) => this.layout.tipsOf(line)), marked]);
+    const earlier = lines.filter((line) => line.earlier).map((line) => this.layout.earlier.tipsOf(line.earlier));
+    const { least, greatest, above } = extremes([...lines.map((line) => this.layout.tipsOf(line)), ...earlier, marked]);
     const dates = isDate(greatest, unit);
     const log = this.span.log && greatest > 0 && !dates;
     const count = Math.max(2, Math.floor(this.height / 45));
@@ -162,7 +166,7 @@ export class Plot {
     }
   }
 
-  // drawSeries draws a sum over a partial window pale, so that it does not look like a drop.
+  // drawSeries draws the unsettled value of a partial window pale, so that it does not look like a drop.
   drawSeries(pen, index, width) {
     const { times, lines } = this.data;
     const line = lines[index];
@@ -176,7 +180,8 @@ export class Plot {
     pen.lineWidth = width;
     pen.lineJoin = "round";
     pen.setLineDash(dash);
-    const isPale = (i) => line.additive && line.partial.includes(times[i]);
+    if (line.earlier !== undefined) this.drawEarlier(pen, line);
+    const isPale = (i) => isUnsettled(line, times[i]);
     const frame = { x: (time) => this.x(time), y: (value) => this.y(value, line), isPale };
     if (!this.layout.fills(line)) this.drawLine(pen, { ...line, values: this.layout.tipsOf(line) }, isPale);
     else if (this.span.bars) paintBars(pen, this.layout.piecesOf(line), frame, this.layout.laneOf(line));
@@ -184,9 +189,26 @@ export class Plot {
     pen.restore();
   }
 
-  // drawLine leaves a gap where values are missing, and draws a lone one as a dot.
+  // drawEarlier draws the earlier period of a line lighter: bars beside its own, and of an area only the outline.
+  drawEarlier(pen, line) {
+    const { earlier } = line;
+    const layout = this.layout.earlier;
+    const isPale = (i) => isUnsettled(earlier, this.data.times[i]);
+    pen.save();
+    pen.globalAlpha = earlierOpacity;
+    if (this.span.bars && layout.fills(earlier)) {
+      const { lane, lanes } = this.layout.laneOf(line);
+      const frame = { x: (time) => this.x(time), y: (value) => this.y(value, line), isPale };
+      paintBars(pen, layout.piecesOf(earlier), frame, { lane: lane - 1, lanes });
+    } else this.drawLine(pen, { ...earlier, values: layout.tipsOf(earlier) }, isPale);
+    pen.restore();
+  }
+
+  // drawLine leaves a gap where values are missing, and draws a lone one as a dot. Among bars it joins their middles.
   drawLine(pen, line, isPale) {
-    const { times } = this.data;
+    const times = this.span.bars ? this.data.times.map((time) => time + (line.step ?? 0) / 2) : this.data.times;
+    const { globalAlpha } = pen;
+    const dash = pen.getLineDash();
     pen.beginPath();
     const gap = 2.01 * line.reach; // a value that came a little late is none
     let pale = false;
@@ -201,7 +223,8 @@ export class Plot {
       if (joined && pale !== Boolean(isPale(last) || isPale(i))) {
         pen.stroke();
         pale = !pale;
-        pen.globalAlpha = pale ? 0.3 : 1;
+        pen.globalAlpha = globalAlpha * (pale ? unsettledLine.opacity : 1);
+        pen.setLineDash(pale ? unsettledLine.dash : dash);
         pen.beginPath();
         pen.moveTo(this.x(times[last]), this.y(line.values[last], line));
       }
@@ -211,6 +234,7 @@ export class Plot {
     }
     dot();
     pen.stroke();
+    pen.globalAlpha = globalAlpha;
     for (const [x, y] of dots) fillDot(pen, x, y, dots.length === 1 ? 4 : 2);
   }
 }

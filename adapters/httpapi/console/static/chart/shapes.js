@@ -44,16 +44,13 @@ export function barsOf(times, lines, { stacked }) {
 }
 
 /**
- * periodsOf returns the period that a line's value at each time stands for. PromQL looks back from its steps.
+ * periodsOf returns the period that a line's value at each time stands for, which begins at that time.
  * @param {number[]} times
  * @param {Line} line
  */
 function periodsOf(times, { window, step }) {
-  if (window === undefined && step !== undefined) {
-    return times.map((end) => ({ start: (Math.ceil(end / step) - 1) * step, end }));
-  }
   const width = step ?? leastDistance(times);
-  const calendar = window ?? calendarOf(times);
+  const calendar = step === undefined ? calendarOf(times) : window;
   return times.map((start) => {
     const period = calendar === undefined ? undefined : windowAt(start, calendar);
     return period?.start === start ? period : { start, end: start + width };

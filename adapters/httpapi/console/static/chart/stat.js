@@ -7,7 +7,7 @@ import { distinct } from "../query/naming.js";
 import { el } from "../widgets/dom.js";
 import { describeLevels, withLevel } from "../widgets/level.js";
 import { tilesOf } from "./tiles.js";
-import { valueText } from "./values.js";
+import { changeText, valueText } from "./values.js";
 
 /**
  * statTiles shows a single value without its name, unless the chart's text is "both". With "name", the name stands in
@@ -29,11 +29,25 @@ export function statTiles(rows, { queries, large }) {
     tile.share !== undefined && el("dd", { class: "share" }, shareText(tile.share)),
     tile.filled !== undefined && el("dd", { class: `bar of-${levelOf(tile)}`, "aria-hidden": "true" },
       el("meter", { value: tile.filled })),
+    comparison(tile),
     tile.asOf !== undefined && el("dd", { class: "as-of" }, `as of ${moment(tile.asOf)}`));
   const levels = describeLevels(rows.map(({ level }) => level));
   return el("div", {}, el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw)),
     rows.length > tiles.length && el("p", { class: "soft" },
       `and ${count(rows.length - tiles.length)} more`, levels && `; ${levels} in all`));
+}
+
+/**
+ * comparison has no colour, since only the reader knows whether more is better.
+ * @param {InstantRow} row
+ */
+function comparison(row) {
+  if (row.earlier === undefined) return null;
+  const { label, value, text } = row.earlier;
+  const before = value === null || Number.isNaN(value) ? "no value" : valueText({ ...row, value, text });
+  const change = changeText(row);
+  return el("dd", { class: "change" },
+    el("small", {}, change !== "" && [el("b", {}, change), " from "], `${before} ${label}`));
 }
 
 /** @param {number} share */

@@ -40,7 +40,7 @@ export function plainRows(rows, headings) {
   const queries = [...new Set(rows.map((row) => row.query))].sort((a, b) => a - b);
   const fields = [
     ...labelNames(records).map((label) => labelField({ label })), ...timeFields(records),
-    ...queries.map((query) => valueField(query, headings)),
+    ...queries.flatMap((query) => [valueField(query, headings), ...earlierFields(rows, query, headings)]),
   ];
   const titles = [];
   for (const { title } of fields) titles.push(titles.includes(title) ? `${title} (${titles.length + 1})` : title);
@@ -104,6 +104,13 @@ function valueField(query, headings) {
   const level = ({ cells }) => cells[query]?.level;
   const mapped = ({ cells }) => cells[query]?.text;
   return { id: `value ${query}`, title: headings[query] ?? "Value", numeric: true, key, show, level, mapped, plain };
+}
+
+// earlierFields returns the column that a comparison adds to the file of a stat.
+function earlierFields(rows, query, headings) {
+  const label = rows.find((row) => row.query === query)?.earlier?.label;
+  const plain = ({ cells }) => cells[query]?.earlier?.value;
+  return label === undefined ? [] : [{ title: `${valueField(query, headings).title} (${label})`, plain }];
 }
 
 // isRanked reports whether the first query has put its values in order, as sort() and topk() do. Otherwise the order of

@@ -1,8 +1,9 @@
 // @ts-check
 // How stats, tables and legends write a value.
 
-import { number } from "../base/format.js";
-import { inTable, wholeOf } from "../base/unit.js";
+import { grouped, number } from "../base/format.js";
+import { inTable, isDate, wholeOf } from "../base/unit.js";
+import { promDuration } from "../query/windows.js";
 
 /**
  * @param {unknown} value
@@ -24,6 +25,37 @@ export function valueText({ value, unit = "", text, decimals }, digits = 4) {
   if (!Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
   if (decimals !== undefined) return inTable(value, unit, { decimals });
   return inTable(hasNoisyFraction(value, digits) ? Math.round(value) : value, unit, digitsFor(value, unit, digits));
+}
+
+/**
+ * changeText writes how a value differs from the earlier one: in percent, in points if it is a percentage itself, and
+ * in its unit if the earlier one is not positive. It returns "" for what is no amount.
+ * @param {InstantRow} row
+ */
+export function changeText({ value, earlier, unit, text, decimals }) {
+  const before = earlier?.value;
+  if (typeof value !== "number" || typeof before !== "number" || text !== undefined || isDate(value, unit)) return "";
+  const size = Math.abs(value - before);
+  if (!Number.isFinite(size)) return "";
+  if (size <= 1e-12 * Math.abs(before)) return "unchanged"; // but for rounding
+  const sign = value > before ? "+" : "−";
+  const whole = wholeOf(unit);
+  if (whole !== undefined) return `${sign}${percentText(size / whole)} points`;
+  return sign + (before > 0 ? `${percentText(size / before)} %` : valueText({ value: size, unit, decimals }));
+}
+
+/** @param {number} ratio */
+const percentText = (ratio) => grouped(Number((100 * ratio).toFixed(ratio < 0.01 ? 3 : 1)));
+
+/**
+ * headingOf names the column of a line in a table of times. It says which period the values have, if that is not the
+ * one that begins at the time of their row.
+ * @param {{ label?: string, period?: number, step?: number }} line
+ * @param {string} name
+ */
+export function headingOf({ label, period, step }, name) {
+  const covered = period && `the ${promDuration(period)} up to the end of each ${promDuration(step)}`;
+  return [name, ...[covered, label].filter(Boolean).map((text) => `(${text})`)].join(" ");
 }
 
 /**

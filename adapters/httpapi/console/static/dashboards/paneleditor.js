@@ -2,6 +2,7 @@
 // field here, such as the window, is saved unchanged.
 
 import { unitChoices } from "../base/unit.js";
+import { canCompare, comparisonChoices } from "../query/comparison.js";
 import { hasDates } from "../query/fit.js";
 import { isTimeWeighted } from "../query/functions.js";
 import { decimalsChoices, lookOf, looks, statLookOf, statLooks } from "../query/look.js";
@@ -20,7 +21,7 @@ import { Panel, loadPanels } from "./panel.js";
 import { questionsOf } from "./savechart.js";
 
 const views = [["", "chart"], "stat", "table"];
-const figureChoices = [["", "none"], "last", "mean", "max", ["last,mean,max", "last, mean, max"]];
+const figureChoices = [["", "none"], "last", "mean", "max", "total", ["last,mean,max", "last, mean, max"]];
 const ownRangeChoices = [["", "overrides it"], ["1", "leaves it"]];
 
 // editPanel edits a saved chart, or a new one if that is null, and returns the dialog. The preview has the board's
@@ -44,6 +45,7 @@ export function editPanel(saved, board, onSave) {
     const columns = drafts.some(({ ref }) => ref !== "") ? chart.columns : ""; // they end with their queries
     const shared = {
       view, min, max, figures, columns, own_range, zone, thresholds: thresholds.read(),
+      compare: canCompare(chart) ? chart.compare : "",
       ...looks[drawing.look], ...(view === "stat" && statLooks[drawing.statLook]),
     };
     const all = drafts.filter(hasInput).map((query) => ({ ...query, ...shared, ...ranges.all.get(time.range) }));
@@ -60,7 +62,9 @@ export function editPanel(saved, board, onSave) {
     ["stat", choice("Style", drawing, "statLook", Object.keys(statLooks))],
     ["table", choice("Columns", chart, "columns", [["", "all"], ...columnChoices])],
   ];
+  const comparison = choice("Compare with", chart, "compare", comparisonChoices);
   const run = async () => {
+    comparison.hidden = !canCompare(chart);
     for (const [view, control] of viewFields) control.hidden = view !== chart.view;
     list.classList.toggle("of-values", chart.view !== "");
     preview.show(edited);
@@ -96,7 +100,7 @@ export function editPanel(saved, board, onSave) {
       choice("View", chart, "view", views), viewFields.map(([, control]) => control)),
     el("div", { class: "fields" },
       choice("Range", time, "range", [...ranges.all.keys()]),
-      choice("The reader's range", chart, "own_range", ownRangeChoices),
+      choice("The reader's range", chart, "own_range", ownRangeChoices), comparison,
       field("Axis min", limit("min")), field("Axis max", limit("max"))),
     list, el("p", { class: "soft" }, `Variables: ${names}`), thresholds.root, preview.root);
   element.addEventListener("change", run);

@@ -1,7 +1,7 @@
 // Reads and changes the dashboards that are stored in the cluster.
 
 import { request } from "../base/api.js";
-import { needsVersion2 } from "../query/query.js";
+import { versionMax, versionOf } from "../query/query.js";
 
 const attemptsMax = 3; // if others change the dashboard concurrently
 const olderNode = "This node has an older release, which lacks a setting of a panel. Save it after the upgrade.";
@@ -33,7 +33,9 @@ export async function updateDashboard(name, edit) {
     const latest = (await savedDashboard(name)) ?? { name, revision: 0, charts: [] };
     const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
     // An older node rejects this field, and so stores no settings that its console would drop.
-    if (latest.version || body.charts.some(({ questions }) => needsVersion2(questions))) body.version = 2;
+    const needed = body.charts.map(({ questions }) => versionOf(questions));
+    const version = Math.min(versionMax, Math.max(latest.version ?? 0, ...needed));
+    if (version > 0) body.version = version;
     try {
       return await request(dashboardPath(name), { method: "PUT", body });
     } catch (failure) {

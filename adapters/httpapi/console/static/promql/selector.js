@@ -55,11 +55,12 @@ export function selectorsIn(promql) {
   return selectors;
 }
 
-// selectorsInSQL returns a selector for each table of a statement, and those in its calls of promql().
+// selectorsInSQL returns a selector for each table of a statement, and those in its calls of promql() and aggregate().
 export function selectorsInSQL(sql) {
-  const sources = /\b(?:from|join)\s+(?:promql\(\s*'((?:[^']|'')*)'|"((?:[^"]|"")+)"|([a-z_]\w*)\b(?!\s*\())/gi;
-  return [...sql.matchAll(sources)].flatMap(([, promql, quoted, plain]) => {
-    if (promql !== undefined) return selectorsIn(promql.replaceAll("''", "'"));
-    return selectorOf({ metric: plain ?? quoted.replaceAll('""', '"'), filters: [] });
+  const sources =
+    /\b(?:from|join)\s+(?:(promql|aggregate)\(\s*'((?:[^']|'')*)'|"((?:[^"]|"")+)"|([a-z_]\w*)\b(?!\s*\())/gi;
+  return [...sql.matchAll(sources)].flatMap(([, called, argument, quoted, plain]) => {
+    const text = argument?.replaceAll("''", "'") ?? plain ?? quoted.replaceAll('""', '"');
+    return called?.toLowerCase() === "promql" ? selectorsIn(text) : selectorOf({ metric: text, filters: [] });
   });
 }

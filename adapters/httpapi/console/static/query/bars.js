@@ -6,6 +6,8 @@ import { units } from "../base/format.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { hasBars } from "./look.js";
+import { growsWithWindow } from "./queryanalysis.js";
+import { range } from "./range.js";
 import { fillVariables, promDuration, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {{ kind: string, text: string }} Token */
@@ -48,6 +50,29 @@ export function barPeriodOf(query) {
   const step = widthOf(windowOf(query));
   const longest = Math.max(0, ...lengthsAfter("[", tokensOf(query), query).map(({ ms }) => ms));
   return Math.abs(longest - step) > tolerance * step ? longest : undefined;
+}
+
+/**
+ * asBars dates each value by the start of the step that ends with its evaluation. It drops the step before the time
+ * range, which is requested so that "@ start()" means the same for bars and lines.
+ * @param {import("./sources/source.js").Series[]} all
+ * @param {Query} query
+ * @param {import("./sources/source.js").Analysis} [analysis]
+ * @returns {import("./sources/source.js").Series[]}
+ */
+export function asBars(all, query, analysis) {
+  const { from } = range(query);
+  const step = widthOf(windowOf(query));
+  const startOf = (/** @type {number} */ time) => (Math.ceil(time / step) - 1) * step;
+  const until = all.reduce((latest, { points }) => Math.max(latest, points.at(-1)?.[0] ?? 0), 0);
+  const period = barPeriodOf(query);
+  const additive = hasTotal(query.promql) && period === undefined;
+  const summable = additive && (growsWithWindow(analysis) || analysis?.totalRanges?.includes(step / units.s));
+  const partial = period === undefined && until % step !== 0 ? [startOf(until)] : [];
+  return all.filter(({ points }) => (points.at(-1)?.[0] ?? Infinity) > from).map((one) => ({
+    ...one, step, width: step, period, until, partial, additive, summable,
+    points: one.points.filter(([time]) => time > from).map(([time, value]) => [startOf(time), value]),
+  }));
 }
 
 /** @param {Query} query */

@@ -5,7 +5,7 @@
 import { request, url } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { functionOf, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
-import { followsWindows, languageOf } from "./languages.js";
+import { followsWindows } from "./languages.js";
 import { isRelative } from "./range.js";
 import { filterParameters } from "./request.js";
 import { asForm } from "./spacing.js";
@@ -15,11 +15,15 @@ import { widthOf, windowOf } from "./windows.js";
 const ofSteps = ["increase", "rate", "delta"];
 
 /**
- * inFormTerms returns a warning of the node, with the form's field in place of the parameter hold.
- * @param {string} warning
+ * warningsOf returns those of the node. For the form, they name its field in place of the parameter hold.
+ * @param {{ warnings?: string[] }} response
+ * @param {Query} query
  */
-export const inFormTerms = (warning) => warning.replace(/^without hold/, "Without Hold")
-  .replace("set hold=", "set Hold to ").replace("such as hold=", "such as ");
+export function warningsOf({ warnings = [] }, query) {
+  if (query.mode !== "form") return warnings;
+  return warnings.map((warning) => warning.replace(/^without hold/, "Without Hold")
+    .replace("set hold=", "set Hold to ").replace("such as hold=", "such as "));
+}
 
 /**
  * translationCaveats returns the warnings about PromQL or SQL that is the form's translation, or else undefined.
@@ -33,9 +37,8 @@ export async function translationCaveats(query, signal) {
   const view = translatedView(query);
   if (view === undefined) return undefined;
   if (view !== query.view) return ["This is the form's query for another view. Click its tab to translate it again."];
-  if (!hasTranslation(form)) {
-    const language = languageOf(query).label;
-    return [`${language} has no equivalent of ${form.agg}, so this query shows the plain values. Use the form.`];
+  if (query.mode === "promql" && !hasTranslation(form)) {
+    return [`PromQL has no equivalent of ${form.agg}, so this query shows the plain values. Use the form or SQL.`];
   }
   const reasons = (await differences(query, form, signal)).map((text) => `This differs from the form: ${text}.`);
   return isAcrossSeries(form) ? [...await formCaveats(form, signal), ...reasons] : reasons;
@@ -95,7 +98,7 @@ async function differences(query, form, signal) {
   if (query.window !== "auto" && (isChart || isAcrossSeries(form)) && windowOf(query) !== windowOf(form)) {
     reasons.push(`the window is ${windowOf(query)}, not ${windowOf(form)}`);
   }
-  if (query.mode === "sql" && combinesSamples) {
+  if (query.mode === "sql" && isAggregate(form)) {
     if (isChart && isRelative(query)) reasons.push("the first window begins at $from, while the form shows all of it");
     return reasons;
   }

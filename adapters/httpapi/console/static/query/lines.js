@@ -2,7 +2,8 @@
 // where a time has no value. key is derived from the labels, so it is stable across results. For PromQL, undrawn counts
 // the values that are infinite, NaN or histograms. reach is the usual interval between values in milliseconds, so that
 // a series sampled every five minutes has no gaps in a chart by seconds. allValues also has the values that are not
-// drawn because their times are in a series' omit.
+// drawn because their times are in a series' omit. In a comparison, earlier is a line like its owner, with the values of
+// the earlier period and the label of that period.
 
 import { named } from "./naming.js";
 
@@ -28,21 +29,28 @@ function ofMatrix(result) {
 
 // align makes lines of series, which may come from several queries. What else a series has stays with its line.
 export function align(series) {
-  const times = [...new Set(series.flatMap((s) => s.points.map(([time]) => time)))].sort((a, b) => a - b);
+  const times = [...new Set(series.flatMap(bothPeriods).flatMap((s) => s.points.map(([time]) => time)))].sort((a, b) => a - b);
   const position = new Map(times.map((time, i) => [time, i]));
   const seen = new Map(); // occurrences of each key: PromQL can return several metrics with the same labels
   const unique = (key) => {
     seen.set(key, (seen.get(key) ?? 0) + 1);
     return seen.get(key) === 1 ? key : `${key} ${seen.get(key)}`;
   };
-  return { times, lines: series.map(({ key, points, omit = [], ...rest }) => {
+  const lineOf = ({ points, omit = [], ...rest }) => {
     const allValues = new Array(times.length).fill(null);
     for (const [time, value] of points) allValues[position.get(time)] = value;
     const values = omit.length === 0 ? allValues : allValues.map((v, i) => (omit.includes(times[i]) ? null : v));
     const reach = usualStep(times.filter((_, i) => values[i] !== null));
-    return { ...rest, key: unique(key), values, allValues, reach };
+    return { ...rest, values, allValues, reach };
+  };
+  return { times, lines: series.map(({ earlier, ...one }) => {
+    const line = lineOf({ ...one, key: unique(one.key) });
+    return earlier === undefined ? line : { ...line, earlier: lineOf({ ...line, ...earlier }) };
   }) };
 }
+
+// bothPeriods returns a line, and its earlier one if it has that.
+export const bothPeriods = (line) => (line.earlier === undefined ? [line] : [line, line.earlier]);
 
 function usualStep(times) {
   const steps = times.slice(1).map((time, i) => time - times[i]).sort((a, b) => a - b);
@@ -59,6 +67,9 @@ export function valueNear({ values, reach, width = reach }, times, i) {
   }
   return null;
 }
+
+// isUnsettled reports whether the value of a line at a time may be too low, because its window is partial.
+export const isUnsettled = (line, time) => Boolean(line.additive || line.provisional) && line.partial.includes(time);
 
 export function keyOf(labels, column = "") {
   return JSON.stringify([...Object.entries(labels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)), column]);

@@ -57,10 +57,11 @@ export const decimalsOf = ({ decimals = "" }) => (/^1?\d$/.test(decimals) ? Numb
  * @param {Query} chart
  */
 export function drawingOf(chart) {
-  const { axis, min, max, thresholds } = chart;
+  const { axis, min, max, thresholds, figures } = chart;
   const boundaries = boundariesOf(parseThresholds(thresholds));
   const shares = isStacked(chart) && chart.shares === "1" && chart.bar === ""; // and not those of a ranking
-  return { log: axis === "log", min, max, bars: hasBars(chart), stacked: isStacked(chart), shares, boundaries };
+  const log = axis === "log";
+  return { log, min, max, bars: hasBars(chart), stacked: isStacked(chart), shares, boundaries, figures };
 }
 
 /**

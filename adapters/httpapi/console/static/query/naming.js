@@ -7,6 +7,7 @@ import { tags } from "../base/format.js";
 //   shared    the labels that name omits because all series have them
 //   fullName  a name that needs no other series to be understood
 //   hasLegend whether the template gave it a name
+//   isAlone   whether nothing in name tells it from other series
 // hostNames has the values of {{__host__}} by instance.
 export function named(series, query) {
   const { mode, metric: queried, legend = "", text, hostNames } = query;
@@ -23,7 +24,8 @@ export function named(series, query) {
     const custom = fill(legend, { __name__: metric, __host__: host, ...labels });
     const fallback = text === "name" && legend !== "" ? "–" : nameBy(shown); // a stat of a label that is missing
     const hasLegend = custom !== "";
-    return { ...one, name: custom || fallback, fullName: nameBy(keys), shared: hasLegend ? "" : shared, hasLegend };
+    const names = { name: custom || fallback, fullName: nameBy(keys), shared: hasLegend ? "" : shared };
+    return { ...one, ...names, hasLegend, isAlone: shown.length === 0 && !severalMetrics };
   }));
 }
 
@@ -63,6 +65,20 @@ export function distinct(series, property = "name") {
     taken.add(one[property]);
   });
   return all;
+}
+
+const briefMax = 24; // characters of a query that a tooltip has room for, after the labels
+
+// briefNames shortens the long names of queries, so that each begins with the first word that not all of them have.
+export function briefNames(names) {
+  const words = names.map((name) => [...name.matchAll(/[\p{L}\d_.:-]+|[=!]~|!=/gu)]);
+  const sets = words.map((all) => new Set(all.map(([word]) => word)));
+  return names.map((name, i) => {
+    const own = words[i].filter(([word]) => !sets.every((set) => set.has(word)));
+    if (name.length <= briefMax || own.length === 0 || own[0].index === 0) return name;
+    const part = name.slice(own[0].index, own.at(-1).index + own.at(-1)[0].length);
+    return /[()[\]{}"=~]/.test(part) ? `…${name.slice(own[0].index)}` : part;
+  });
 }
 
 function pick(labels, keys) {

@@ -45,12 +45,14 @@ export async function fetchWhole(sent, query, signal) {
  */
 export function othersOf(whole, shown) {
   const parts = sumsOf(shown);
+  /** @type {Series["points"]} */
   const points = [...sumsOf(whole)].map(([time, sum]) => {
     const rest = sum - (parts.get(time) ?? 0);
     return [time, Math.abs(rest) < 1e-12 * Math.abs(sum) ? 0 : rest]; // without the error of rounding
   });
   const names = { key: "others", name: "Others", fullName: "Others", labels: {} };
-  return { ...shown[0], ...names, points, undrawn: 0, isOthers: true };
+  const partial = [...new Set(whole.flatMap((one) => one.partial ?? []))];
+  return { ...shown[0], ...names, points, partial, undrawn: 0, isOthers: true };
 }
 
 /** @param {Series[]} series */

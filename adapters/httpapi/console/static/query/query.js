@@ -5,6 +5,7 @@ import { isPeriod } from "../base/calendartime.js";
 import { milliseconds, units } from "../base/format.js";
 import { preferredZone, zoneName } from "../base/zone.js";
 import { parseFilter } from "../promql/selector.js";
+import { comparisonOf } from "./comparison.js";
 import { functionFor, groupedFunctions } from "./functions.js";
 import { hasWindows, languageOf, languages } from "./languages.js";
 import { isOpen, range } from "./range.js";
@@ -19,6 +20,7 @@ export { parseFilter } from "../promql/selector.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
+export const versionMax = 3; // of the dashboards whose settings this console knows
 
 // The parameters that came with version 2 of dashboards, as application/dashboards lists them.
 const version2 = {
@@ -38,6 +40,7 @@ const chartDefaults = {
   view: "", min: "", max: "", style: "", stack: "", thresholds: "",
   text: "", empty: "", caption: "", shares: "", merge: "", // of imported panels
   ...version2.chart,
+  compare: "", // version 3
 };
 
 function readPart(parameters) {
@@ -73,10 +76,12 @@ export function address(chart) {
   return url("#/explore", [...changed({ ...chart, zone }, defaults), ...part(chart), ...also]);
 }
 
-// needsVersion2 reports whether a saved chart has settings that the consoles before that version would drop.
-export function needsVersion2(search) {
+// versionOf returns the version of dashboards before which consoles would drop a setting of a saved chart, or 0.
+export function versionOf(search) {
+  const chart = read(search);
+  if (chart.compare !== "") return 3;
   const names = Object.keys({ ...version2.query, ...version2.chart });
-  return queries(read(search)).some((query) => names.some((name) => query[name] !== ""));
+  return queries(chart).some((query) => names.some((name) => query[name] !== "")) ? 2 : 0;
 }
 
 // hasRange reports whether somebody has chosen the time range of a chart.
@@ -85,7 +90,7 @@ export const hasRange = ({ hasSpan, from, to }) => hasSpan || from !== "" || to 
 // dependsOnZone reports whether a chart may have other values in another time zone. An automatic window also depends
 // on the samples and on the reader's screen, so the length of the range decides for it.
 export function dependsOnZone(chart) {
-  if ([chart.from, chart.to].some(isPeriod)) return true;
+  if ([chart.from, chart.to].some(isPeriod) || comparisonOf(chart) !== undefined) return true;
   if (!queries(chart).some(hasWindows)) return false;
   if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
   const { from, to } = range(chart);

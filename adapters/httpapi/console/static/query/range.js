@@ -28,6 +28,10 @@ export const isRelative = (query) => query.relative ?? (moves({ from: query.from
 
 export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
 
+// resolved returns a query with the ends that its time range has at one moment.
+export const resolved = (query, { from, to }) =>
+  ({ ...query, from: iso(from), to: iso(to), relative: isRelative(query) });
+
 // fixed returns the chart for a time range that does not move, no shorter than two seconds.
 export function fixed(chart, from, to) {
   const middle = (from + to) / 2;

@@ -2,8 +2,9 @@
 
 import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
-import { inFormTerms } from "./caveats.js";
+import { warningsOf } from "./caveats.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
+import { withEarlier } from "./earlier.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
 import { fetchHostNames } from "./hostnames.js";
 import { hasWindows } from "./languages.js";
@@ -11,11 +12,12 @@ import { align, greatest } from "./lines.js";
 import { decimalsOf, hasBars, isStacked } from "./look.js";
 import { mapperOf } from "./mappings.js";
 import { merged } from "./merge.js";
-import { distinct, named } from "./naming.js";
+import { briefNames, distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
 import { addsUp, fetchWhole, othersOf } from "./others.js";
 import { hasInput, linesMax, queries, range, shortly, widthOf, windowOf } from "./query.js";
 import { analyzeQuery } from "./queryanalysis.js";
+import { resolved } from "./range.js";
 import { reduced, reducerOf } from "./reduce.js";
 import { withSpacing } from "./spacing.js";
 import { levelOf, parseThresholds } from "./thresholds.js";
@@ -24,16 +26,18 @@ import { addsOverTime, sourceOf } from "./sources/source.js";
 
 // runQueries runs all queries of a chart concurrently. It returns the queries (all), what run returns for each
 // (results), the lines with the unit of the first query (data) and their time range (span). For a single SQL query,
-// rows has the response, which may yield no lines.
+// rows has the response, which may yield no lines, unless its lines are compared with earlier ones.
 export async function runQueries(chart, signal) {
   const all = inCommonWindows(await prepare(chart, signal));
-  const results = await Promise.all(all.map((query) => run(query, linesOf, signal)));
+  const ends = range(chart);
+  const results = await Promise.all(all.map((query) => run(resolved(query, ends), linesOf, signal)));
+  const briefs = briefNames(all.map(shortly));
   const lines = results.flatMap(({ series }, i) =>
-    (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i))));
+    (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i, briefs[i]))));
   const incomplete = results.some((result) => result.incomplete && !result.hasOthers);
   const data = { ...align(distinct(distinct(lines), "fullName")), unit: results[0]?.unit, incomplete };
-  const rows = sqlRowsOf(all, results);
-  const span = rows === null || all[0].sql.includes("$from") ? range(chart) : spanOf(data, chart);
+  const rows = lines.some(({ earlier }) => earlier) ? null : sqlRowsOf(all, results);
+  const span = rows === null || all[0].sql.includes("$from") ? ends : spanOf(data, chart);
   return { all, results, data, rows, span };
 }
 
@@ -63,7 +67,8 @@ function inCommonWindows(all) {
 // unit of the first query have the level that the chart's thresholds give them, unless their query has its own.
 export async function runInstant(chart, signal) {
   const all = await prepare(chart, signal);
-  const results = await Promise.all(all.map((query) => run(query, instantOf, signal)));
+  const ends = range(chart);
+  const results = await Promise.all(all.map((query) => run(resolved(query, ends), instantOf, signal)));
   const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit, decimals }) => {
     const withName = metric === undefined ? labels : { __name__: metric, ...labels };
     return samples.map((sample) => ({ labels: withName, name, ...sample, unit, decimals, query: i }));
@@ -99,7 +104,7 @@ async function run(query, convert, signal) {
     const legend = fillVariables(query.legend, query);
     const { series, all } = convert(response, { ...query, legend, hostNames }, analysis, sent);
     const received = all.length;
-    const { warnings: ofNode = [] } = response;
+    const ofNode = warningsOf(response, query);
     const truncated = ofNode.some(isTruncation);
     const total = await source.total(query, { received, truncated }, signal).catch(() => NaN);
     const incomplete = !(total <= series.length); // also if the total is unknown
@@ -111,17 +116,28 @@ async function run(query, convert, signal) {
     const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)).map(inFormTerms), ...caveats, omission,
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
     ].filter(Boolean);
     if (hasOthers) series.push(othersOf(whole, series));
     const ordered = source.isOrdered(analysis);
-    return { requests: sent, response, series, unit, warnings, incomplete, hasOthers, ordered };
+    const result = { requests: sent, response, series, unit, warnings, incomplete, hasOthers, ordered };
+    const read = (earlier) => readAll({ ...earlier, legend, hostNames }, convert, signal);
+    return await withEarlier(result, query, { read, signal });
   } catch (failure) {
     return { requests: sent, failure, series: [], unit, warnings: [] };
   }
+}
+
+// readAll returns all series that the node sends for a prepared query, with the requests and the node's warnings.
+async function readAll(query, convert, signal) {
+  const source = sourceOf(query);
+  const sent = source.requests(query, query.analysis);
+  const { response } = await source.fetch(sent, query, signal);
+  const { all } = convert(response, query, query.analysis, sent);
+  return { all, sent, warnings: warningsOf(response, query) };
 }
 
 // spanOf returns the time range of the lines, for a statement that chose its own.
@@ -132,24 +148,24 @@ function spanOf({ times }, chart) {
 // linesOf returns the series to draw, and all that were received. Each says whether a partial window makes its values
 // smaller (additive). width is that of the windows, if there are any; shapes.js describes window.
 function linesOf(response, query, analysis) {
-  const all = sourceOf(query).series(response, query, analysis);
   const window = hasWindows(query) ? windowOf(query) : undefined;
   const common = {
     unit: unitOf(query, analysis), window, width: window && widthOf(window), additive: addsOverTime(query, analysis),
     mirrored: query.mirror === "1", unstacked: query.unstacked === "1", decimals: decimalsOf(query),
   };
-  const kept = (keepsBothEnds(query) ? outermost : greatest)(all, linesMax(query));
-  return { series: kept.map((one) => ({ ...common, ...one })), all };
+  const all = sourceOf(query).series(response, query, analysis).map((one) => ({ ...common, ...one }));
+  return { series: [...(keepsBothEnds(query) ? outermost : greatest)(all, linesMax(query))], all };
 }
 
-// ofSeveral makes a series' names say which of several queries it belongs to, unless a template names it.
-function ofSeveral(series, query, index) {
+// ofSeveral makes a series' names say which of several queries it belongs to, unless a template names it. The labels
+// come first, since a tooltip cuts long names.
+function ofSeveral(series, query, index, brief) {
   const plain = Object.keys(series.labels).length === 0 && query.mode !== "sql" && !series.isOthers;
-  const prefixed = (name) => (plain ? shortly(query) : `${shortly(query)}: ${name}`);
+  const name = series.isAlone && query.mode !== "sql" && !series.isOthers ? brief : `${series.name}: ${brief}`;
   return {
     ...series,
-    name: series.hasLegend ? series.name : prefixed(series.name),
-    fullName: prefixed(series.fullName),
+    name: series.hasLegend ? series.name : name,
+    fullName: plain ? shortly(query) : `${shortly(query)}: ${series.fullName}`,
     key: index === 0 ? series.key : `${index} ${series.key}`,
     source: shortly(query),
     query: index,

@@ -3,7 +3,8 @@
 
 import { units } from "../base/format.js";
 import { conditionsOf, groupLabels, quoteLabel, selectorOf } from "../promql/selector.js";
-import { isAcrossSeries, keepsSeries } from "./functions.js";
+import { isAcrossSeries, isTimeWeighted, keepsSeries } from "./functions.js";
+import { filterParameters } from "./request.js";
 import { asForm } from "./spacing.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
 
@@ -11,7 +12,7 @@ const lookback = 5 * units.m; // within which PromQL finds the last sample of a 
 
 const translated = ["avg", "min", "max", "sum", "count", "first", "last", "stddev", "increase", "rate", "delta"];
 
-// hasTranslation reports whether PromQL and SQL have the function of the form's query.
+// hasTranslation reports whether PromQL has the function of the form's query.
 export const hasTranslation = ({ agg }) =>
   agg.startsWith("series_") || translated.includes(agg) || quantileOf(agg) !== null;
 
@@ -98,25 +99,49 @@ const inSQL = {
   last: "arg_max(value, time)", first: "arg_min(value, time)", stddev: "stddev_pop(value)",
 };
 
-// sqlOf returns the SQL for the form's query. What takes more than one aggregate function is left to promql().
+// sqlOf returns the SQL for the form's query. Functions across series are left to promql(), and aggregations that SQL
+// lacks to aggregate().
 export function sqlOf(query) {
-  if (!hasTranslation(query)) return sqlOf(plainValues(query));
   const { metric, agg, filters } = query;
   const quantile = quantileOf(agg);
   const value = quantile === null ? inSQL[agg] : `quantile_disc(value, ${quantile})`;
   const labels = groupLabels(query).map(column);
-  if (value === undefined) {
+  if (agg.startsWith("series_")) {
     const named = [...(query.view ? [] : ["time"]), ...labels, `value AS ${agg}`];
     const columns = keepsSeries(query) ? "*" : named.join(", ");
     const promql = literal(promqlOf(query).replaceAll("$__window", query.view ? "$__range" : "$__interval"));
     if (query.view) return `SELECT ${columns}\nFROM promql(${promql}, $to)`;
     return `SELECT ${columns}\nFROM promql(${promql}, $from, $to, $window)\nORDER BY time`;
   }
+  if (value === undefined) return aggregateSQL(query);
   const conditions = ["time BETWEEN $from AND $to", ...conditionsOf(filters).map(condition)];
   return `SELECT ${[...(query.view ? [] : ["$bucket AS start"]), ...labels, `${value} AS ${name(agg)}`].join(", ")}
 FROM ${name(metric)}
 WHERE ${conditions.join("\n  AND ")}
 GROUP BY ALL ORDER BY ALL`;
+}
+
+// aggregateSQL returns a statement that makes the form's request.
+function aggregateSQL(query) {
+  const { metric, agg, hold } = query;
+  const isChart = !query.view;
+  const labels = groupLabels(query);
+  const parameters = [
+    ["agg", agg], ["hold", isTimeWeighted(asForm(query)) ? hold : ""], ["group_by", labels.join(",")],
+    ...filterParameters(query),
+  ].filter(([, value]) => value !== "");
+  const selection = [...Map.groupBy(parameters, ([key]) => key)].map(([key, pairs]) => {
+    const values = pairs.map(([, value]) => literal(value)).join(", ");
+    return `${name(key)} := ${pairs.length === 1 ? values : `[${values}]`}`;
+  });
+  const windows = isChart ? ", every := $window, timezone := $window_zone, fill := NULL" : "";
+  const taken = isChart ? [agg, "time", "window_end", "partial"] : [agg];
+  const tags = labels.map((key) => name(taken.includes(key.toLowerCase()) ? `tag_${key}` : key));
+  const columns = [isChart && "$bucket AS start", ...tags, name(agg), isChart && agg === "rate" && "partial"];
+  return `SELECT ${columns.filter(Boolean).join(", ")}
+FROM aggregate(${literal(metric)}, ${selection.join(", ")},
+  since := $from::TIMESTAMPTZ, until := $to::TIMESTAMPTZ${windows})
+WHERE ${name(agg)} IS NOT NULL ORDER BY ALL`;
 }
 
 // translation returns the form's query in the language mode.

@@ -15,7 +15,7 @@ export function newRuleAddress(promql = "") {
 
 // chartRuleAddress returns the address of the editor for a new alerting rule on one query of a chart.
 export function chartRuleAddress(query) {
-  const chart = address({ ...query, ...timeOf(query), refresh: "" }).split("?")[1];
+  const chart = address({ ...query, ...timeOf(query), refresh: "", compare: "" }).split("?")[1];
   return url("#/alerts", [["view", "rules"], ["new", "alert"], ["chart", chart]]);
 }
 

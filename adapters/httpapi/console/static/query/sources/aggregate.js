@@ -17,7 +17,7 @@ import { widthOf, windowOf, zoneOf } from "../windows.js";
 /**
  * @typedef {Record<string, number>} Aggregations
  * @typedef {{ tags?: object, aggregations: Aggregations, windows: Window[] }} Group
- * @typedef {{ start: string, aggregations: Aggregations }} Window
+ * @typedef {{ start: string, aggregations: Aggregations, partial?: boolean }} Window
  * @typedef {Group & { groups?: Group[] }} Response
  */
 
@@ -31,11 +31,13 @@ export const aggregate = {
 
   series(response, query) {
     const step = widthOf(windowOf(query));
-    const partial = partialTimes(query);
+    const cut = partialTimes(query);
+    const common = { step, summable: isTotal(query), provisional: query.agg === "rate" };
     return named((response.groups ?? [response]).map(({ tags = {}, windows }) => {
       const points = windows.map(({ start, aggregations }) =>
         [Date.parse(start), aggregations[query.agg], aggregations.count]);
-      return { labels: tags, key: keyOf(tags), points, step, partial, omit: incomparable(points, query, partial) };
+      const partial = [...cut, ...windows.filter((window) => window.partial).map(({ start }) => Date.parse(start))];
+      return { ...common, labels: tags, key: keyOf(tags), points, partial, omit: incomparable(points, query, cut) };
     }), query);
   },
 

@@ -4,7 +4,7 @@
 import { request, url } from "../../base/api.js";
 import { runsMax, runsOf, windowAt, windowsMax } from "../../base/calendar.js";
 import { counted } from "../../base/format.js";
-import { barPeriodOf, hasTotal, lastBarOf } from "../bars.js";
+import { asBars, lastBarOf } from "../bars.js";
 import { formCaveats, translationCaveats } from "../caveats.js";
 import { isAcrossSeries } from "../functions.js";
 import { followsWindows } from "../languages.js";
@@ -54,13 +54,13 @@ export const promql = {
     const step = widthOf(windowOf(query));
     if (followsWindows(query)) {
       const partial = partialTimes(query);
-      return all.map((one) => ({ ...one, step, partial }));
+      return all.map((one) => ({ ...one, step, partial, summable: growsWithWindow(analysis) }));
     }
-    const period = barPeriodOf(query);
-    const additive = hasBars(query) ? hasTotal(query.promql) && !period : promql.addsOverTime(query, analysis);
+    if (hasBars(query)) return asBars(all, query, analysis);
     const lastTimes = new Set(all.flatMap(({ points }) => points.at(-1)?.[0] ?? []));
-    const partial = additive ? [...lastTimes].filter((time) => time % step !== 0) : [];
-    return all.map((one) => ({ ...one, step, period, partial, additive }));
+    const isCut = (/** @type {number} */ time) => closingStep(time, step) % step !== 0;
+    const partial = promql.addsOverTime(query, analysis) ? [...lastTimes].filter(isCut) : [];
+    return all.map((one) => ({ ...one, step, partial }));
   },
 
   values({ data: { resultType, result } }) {
@@ -154,6 +154,13 @@ function windowRequests(query) {
 }
 
 /**
+ * closingStep returns the end of a step for its last millisecond, with which a range of whole days ends.
+ * @param {number} time
+ * @param {number} step
+ */
+const closingStep = (time, step) => ((time + 1) % step === 0 ? time + 1 : time);
+
+/**
  * stepRequests evaluates at multiples of the step, so that a refresh changes no earlier value, and once more at the
  * end of the range.
  * @param {Query} query
@@ -161,7 +168,7 @@ function windowRequests(query) {
  */
 function stepRequests(query, analysis) {
   const step = widthOf(windowOf(query));
-  const end = endOf(query);
+  const end = hasBars(query) ? closingStep(endOf(query), step) : endOf(query);
   const steps = rangeRequest(query, expand(query), { start: Math.floor(range(query).from / step) * step, end, step });
   if (end % step === 0 || analysis?.usesStartOrEnd) return [steps]; // a second request has another start and end
   // A whole step would overlap the one before, and count its samples twice.

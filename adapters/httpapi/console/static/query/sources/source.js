@@ -19,10 +19,14 @@ import { sql } from "./sql.js";
  * @typedef {object} Series of a chart, with the names of naming.js
  * @property {string} key
  * @property {object} labels
- * @property {[time: number, value: number | null, samples?: number][]} points
+ * @property {string} [metric]
+ * @property {[time: number, value: number | null, samples?: number][]} points of which a bar has the time of its start
  * @property {number} [step] the distance between its times, unless the query chose them
  * @property {number} [period] the time that each of its bars covers, if that is not the step
+ * @property {number} [until] the end of the last of those periods
  * @property {boolean} [additive] in place of what addsOverTime says
+ * @property {boolean} [summable] whether its values are totals of consecutive periods, so that their sum is one too
+ * @property {boolean} [provisional] whether its partial values may lack late samples, although they are no totals
  * @property {number[]} [partial] the times whose values cover only a part of their window
  * @property {number[]} [omit] those of them that would mislead if they were drawn
  * @property {number} [collapsed] how many values it lacks, because they share their time with another

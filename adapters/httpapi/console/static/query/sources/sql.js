@@ -14,6 +14,9 @@ import { isoEnd, partialTimes } from "../request.js";
 import { literal } from "../translate.js";
 import { fillVariables, widthOf, windowOf } from "../windows.js";
 
+const hasTotal = /\b(sum|count)\(|\bagg\s*:=\s*'(sum|count|increase|delta|integral|duration)'/i;
+const beyondTotals = /\)\s*\/|\(\s*distinct\b|\b(over|avg|min|max|median|(arg_|quantile|stddev)\w*)\s*\(/i;
+
 /** @type {import("./source.js").Source<Row[]>} */
 export const sql = {
   requests: (query) => [{ path: "/sql", method: "POST", body: statementOf(query) }],
@@ -24,9 +27,12 @@ export const sql = {
 
   series(rows, query) {
     const step = hasWindows(query) ? widthOf(windowOf(query)) : undefined;
-    const partial = partialTimes(query);
-    return named(ofRows(rows).map((one) =>
-      ({ ...one, step, partial, collapsed: one.points.length - new Map(one.points).size })), query);
+    const cut = partialTimes(query);
+    const summable = hasWindows(query) && sql.addsOverTime(query) && !beyondTotals.test(query.sql);
+    return named(ofRows(rows).map((one) => ({
+      ...one, step, summable, partial: [...cut, ...one.partial], provisional: one.partial.length > 0,
+      collapsed: one.points.length - new Map(one.points).size,
+    })), query);
   },
 
   values: (rows, { view }) => ofRows(rows, null).map(({ points, ...one }) => {
@@ -40,13 +46,13 @@ export const sql = {
   rows: (rows) => rows,
   total: async (_query, { received }) => received,
   caveats: async (query, signal) => await translationCaveats(query, signal) ?? windowCaveats(query),
-  addsOverTime: (query) => /\b(sum|count)\(/i.test(query.sql),
+  addsOverTime: (query) => hasTotal.test(query.sql),
   isOrdered: () => true,
   canAlert: () => false,
 };
 
 /**
- * statementOf fills in $from, $to, $window and $bucket, and the variables of PromQL for promql().
+ * statementOf fills in $from, $to, $window, $window_zone and $bucket, and the variables of PromQL for promql().
  * @param {Query} query
  */
 function statementOf(query) {
@@ -54,12 +60,13 @@ function statementOf(query) {
   const window = windowOf(query);
   const timestamp = (/** @type {string} */ text) => `TIMESTAMP '${text.replace("T", " ").replace("Z", "")}'`;
   const width = `INTERVAL ${window in monthsIn ? `${monthsIn[window]} MONTH` : `${widthOf(window) / 1000} SECOND`}`;
-  const bucket = `time_bucket(${width}, ${isLocal(window) ? `local_time(time, ${literal(zoneName())})` : "time"})`;
+  const zone = literal(isLocal(window) ? zoneName() : "UTC");
+  const bucket = `time_bucket(${width}, ${isLocal(window) ? `local_time(time, ${zone})` : "time"})`;
   /** @type {Record<string, string>} */
-  const values = { from: timestamp(iso(from)), to: timestamp(isoEnd(to)), window: width, bucket };
+  const values = { from: timestamp(iso(from)), to: timestamp(isoEnd(to)), window: width, window_zone: zone, bucket };
   /** @type {string} */
   const text = fillVariables(query.sql, query);
-  return text.replace(/\$(from|to|window|bucket)\b/g, (_, name) => values[name]);
+  return text.replace(/\$(from|to|window|window_zone|bucket)\b/g, (_, name) => values[name]);
 }
 
 /** @param {unknown} value */
@@ -73,10 +80,11 @@ const timeOf = (text) => (/T[\d:.]+$/.test(text) ? whenShown(Date.parse(`${text}
 
 /**
  * ofRows makes a series for each numeric column and each combination of strings. The first time column gives the
- * times.
+ * times, and a column partial, as aggregate() has it, marks some of them.
  * @param {Row[]} rows
  * @param {null} [untimed] keeps the rows without a time, which cannot be drawn
- * @returns {{ metric: string, labels: object, key: string, points: [number | null, number | null][] }[]}
+ * @returns {{ metric: string, labels: object, key: string, points: [number | null, number | null][],
+ *   partial: number[] }[]}
  */
 function ofRows(rows, untimed) {
   const columns = Object.keys(rows[0] ?? {});
@@ -92,7 +100,8 @@ function ofRows(rows, untimed) {
     const labels = Object.fromEntries(strings.map((c) => [c, row[c] ?? ""]));
     for (const column of numbers) {
       const key = keyOf(labels, numbers.length > 1 ? column : "");
-      if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [] });
+      if (!series.has(key)) series.set(key, { metric: column, labels, key, points: [], partial: [] });
+      if (row.partial === true) series.get(key).partial.push(at);
       series.get(key).points.push([at, row[column] === null ? null : Number(row[column])]);
     }
   }
