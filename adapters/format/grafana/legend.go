@@ -10,6 +10,7 @@ import (
 var figures = map[string]string{
 	"lastNotNull": "last", "last": "last", "current": "last",
 	"mean": "mean", "avg": "mean", "min": "min", "max": "max",
+	"sum": "total", "total": "total",
 }
 
 // legendCalculations returns what the legend of a time series shows beside the names.
