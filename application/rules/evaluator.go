@@ -67,6 +67,7 @@ type Evaluator struct {
 	config Config
 	slots  chan struct{} // semaphore of the shared slots
 	trials chan *trial
+	began  time.Duration // monotonic: when Run was called
 	mu     struct {
 		sync.Mutex
 		runners map[string]*groupRunner // by group key
@@ -83,6 +84,7 @@ func New(c Config) *Evaluator {
 
 // Run evaluates the groups until ctx ends.
 func (e *Evaluator) Run(ctx context.Context) error {
+	e.began = e.config.Clock.Monotonic()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for range trialsMax {

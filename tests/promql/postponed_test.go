@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -185,6 +186,37 @@ func TestTakeoverProlongsNoAlert(t *testing.T) {
 		s.runUntil(until.Add(4 * time.Minute))
 		if got := s.mu.resolved["Brief"].Sub(until); got < 90*time.Second || got > 2*time.Minute {
 			t.Errorf("the alert ended %v after the outage, want 90 s and the time that a sample takes", got)
+		}
+	})
+}
+
+// TestNewGroupIsNoOutage has an owner that loads a new group just after another node has begun to evaluate it.
+func TestNewGroupIsNoOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := rule.Group{File: "f", Name: "g", Interval: 10 * time.Second, Rules: []rule.Rule{
+			{Alert: "Hot", Expression: `heat > 50`},
+		}}
+		s := newSite(t)
+		saved := g.Slot(time.Now().Add(3 * time.Minute)).Add(time.Second)
+		fleet := senders.Fleet{Hosts: []*senders.Host{
+			{Name: "dies", Kind: senders.Telegraf, Joins: time.Now(), Leaves: saved.Add(-20 * time.Second)},
+		}}
+		s.queue = fleet.Samples(saved)
+		s.valuesOf = func(senders.Sample) map[string]float64 { return map[string]float64{"heat": 0} }
+		s.elect("a")
+		s.start("a")
+		first := s.registry
+		s.registry = rules.NewRegistry()
+		s.start("b")
+		s.runUntil(saved)
+		first.Set("files", []rule.Group{g})
+		s.runUntil(saved.Add(time.Second))
+		s.elect("b")
+		s.registry.Set("files", []rule.Group{g})
+		s.runUntil(saved.Add(time.Minute))
+		if age := time.Since(s.newest.Local()[0].LastEvaluation); age > g.Interval {
+			t.Errorf("the last evaluation is %v old", age)
 		}
 	})
 }
