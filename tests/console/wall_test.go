@@ -72,7 +72,8 @@ func TestWall(t *testing.T) {
 		u.must(fleet.Pause(t.Context(), 6*wallInterval)) // the length of the outage
 		u.must(f.Nodes[1].Launch(t.Context()))
 		u.must(f.Nodes[2].Launch(t.Context()))
-		u.must(f.AwaitReady(t.Context()))
+		u.must(f.Nodes[1].AwaitReady(t.Context()))
+		u.must(f.Nodes[2].AwaitReady(t.Context()))
 	})
 }
 
