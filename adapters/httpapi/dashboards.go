@@ -42,6 +42,11 @@ type (
 		AutoMin   string               `json:"auto_min,omitempty"`
 	}
 	chartJSON struct {
+		chartFields
+		// Version repeats the dashboard's from versionInCharts on, and is ignored in requests.
+		Version int `json:"version,omitempty"`
+	}
+	chartFields struct {
 		Title   string `json:"title"`
 		Queries string `json:"questions"`
 
@@ -53,12 +58,20 @@ type (
 	}
 )
 
+// versionInCharts is the first version that each chart repeats. The console of version 2 sends back its own version, but
+// all fields of the charts. So a node of its release rejects an edit of what it has read from a newer one.
+const versionInCharts = 3
+
 func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 	j := dashboardJSON{
 		Name: d.Name, Revision: d.Revision, Imported: d.Imported, Version: d.Version, Charts: []chartJSON{},
 	}
 	for _, c := range d.Charts {
-		j.Charts = append(j.Charts, chartJSON(c))
+		chart := chartJSON{chartFields: chartFields(c)}
+		if d.Version >= versionInCharts {
+			chart.Version = d.Version
+		}
+		j.Charts = append(j.Charts, chart)
 	}
 	for _, v := range d.Variables {
 		j.Variables = append(j.Variables, variableJSON(v))
@@ -73,7 +86,7 @@ func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 func (j dashboardJSON) dashboard() inbound.Dashboard {
 	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported, Version: j.Version}
 	for _, c := range j.Charts {
-		d.Charts = append(d.Charts, inbound.Chart(c))
+		d.Charts = append(d.Charts, inbound.Chart(c.chartFields))
 	}
 	if j.Variables != nil {
 		d.Variables = make([]inbound.Variable, len(j.Variables))

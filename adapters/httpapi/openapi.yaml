@@ -2070,6 +2070,7 @@ components:
           row: {type: string, description: The title of the row that consecutive charts share}
           row_collapsed: {type: boolean}
           row_repeat: {type: string}
+          version: {type: integer, description: "The dashboard's version, from 3 on, so that older nodes reject the chart. Ignored in requests."}
     RuleDefinition:
       type: object
       required: [expr]

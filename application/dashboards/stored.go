@@ -82,6 +82,7 @@ func encode(d inbound.Dashboard) (outbound.Document, error) {
 	for _, o := range d.Omitted {
 		content.Omitted = append(content.Omitted, omittedPanel(o))
 	}
+	variables, omitted := content.Variables, content.Omitted
 	if d.Imported {
 		content = &page{Charts: placeholders, Imported: content}
 	}
@@ -89,7 +90,8 @@ func encode(d inbound.Dashboard) (outbound.Document, error) {
 	case 2:
 		content = &page{Charts: versionPlaceholders, Version2: content}
 	case 3:
-		content = &page{Charts: versionPlaceholders, Version3: content}
+		// A request that replaces only the charts must keep the rest, also on an older node.
+		content = &page{Charts: versionPlaceholders, Variables: variables, Omitted: omitted, Version3: content}
 	}
 	encoded, err := json.Marshal(content)
 	if err != nil {

@@ -176,6 +176,7 @@ func runExportDashboard(ctx context.Context, s *session) error {
 		if query == "" { // a placeholder for older releases
 			return errors.New("the server's release cannot read this dashboard; export it from a newer node")
 		}
+		delete(fields, "version") // the dashboard has it, too
 		if parameters, ok := chartparams.Decode(query); ok && readable {
 			fields["parameters"] = parameters
 			delete(fields, "questions")
