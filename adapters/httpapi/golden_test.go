@@ -395,8 +395,8 @@ func TestHeadMatchesGet(t *testing.T) {
 		if _, ok := found.Methods[http.MethodGet]; !ok || found.Dialect != nil || slices.Contains(different, pattern) {
 			continue
 		}
-		target := strings.NewReplacer("{name}", "a", "{file}", "icon.svg", "{folder}/", "", "{subfolder}/", "").
-			Replace(pattern)
+		target := strings.NewReplacer("{name}", "a", "{file}", "icon.svg",
+			"{hash}/", "", "{folder}/", "", "{subfolder}/", "").Replace(pattern)
 		if pattern == "/aggregate" || pattern == "/samples" {
 			target += "?metric=a"
 		}
