@@ -63,6 +63,14 @@ func TestImportedDashboard(t *testing.T) {
 	u.visit("#/dashboards?name=Shop+%3Cb%3E&var-site=east")
 	stats("9|50 ms|<i>idle|2")
 
+	// After an upgrade, no node has the worker's script under this page's hash.
+	u.expected = append(u.expected, "0123456789abcdef")
+	u.script(`window.Worker = class extends Worker {
+		constructor(url, options) { super(String(url).replace(/[0-9a-f]{16}/, "0123456789abcdef"), options); }
+	};`)
+	u.choose("var-site", "west")
+	stats("24|8 ms|8")
+
 	endless := strings.Replace(string(file), `/site=\"(\\w+)/`, `/^(.*)*!/`, 1)
 	u.callAPI(http.MethodPost, "/dashboards?name=Endless", endless)
 	u.visit("#/dashboards?name=Endless")
@@ -75,7 +83,7 @@ func TestImportedLayout(t *testing.T) {
 	nodetest.Long(t)
 	u := open(t, serve(t).URL)
 	var panels []string
-	for _, title := range strings.Fields("graph:a stat:B graph:c stat:D graph:e row:Row graph:f stat:G") {
+	for title := range strings.FieldsSeq("graph:a stat:B graph:c stat:D graph:e row:Row graph:f stat:G") {
 		kind, name, _ := strings.Cut(title, ":")
 		panels = append(panels, fmt.Sprintf(`{"type":%q,"title":%q,"targets":[{"expr":"vector(1)"}]}`, kind, name))
 	}

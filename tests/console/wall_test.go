@@ -139,13 +139,16 @@ func (u *user) openWall() {
 func (u *user) awaitCurrentWall() {
 	u.t.Helper()
 	count := fmt.Sprintf("unmarkedTimes().filter((time) => time > %d).length", time.Now().Unix()+1)
-	u.must(fleet.Await(u.t.Context(), 4*time.Minute, func(context.Context) error {
+	for deadline := time.Now().Add(4 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		current, err := browser.Evaluate[int](u.page, count)
-		if err == nil && current < wallPanels {
-			return fmt.Errorf("%d panels are current:\n%s", current, u.page.Text())
+		u.must(err)
+		if current == wallPanels {
+			return
 		}
-		return err
-	}))
+		if time.Now().After(deadline) {
+			u.t.Fatalf("%d panels are current:\n%s", current, u.page.Text())
+		}
+	}
 }
 
 func (u *user) watchDuring(name string, event func()) {

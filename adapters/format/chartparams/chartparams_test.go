@@ -65,7 +65,26 @@ func TestAnyTextSurvives(t *testing.T) {
 	seed := testseed.Get()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	parts := []string{"+", " ", "%", "%2B", "&", "=", ";", "?", "#", `"`, `\`, "\r\n", "\x00", "ä", "<", "[", "1", "null"}
+	parts := []string{
+		"+",
+		" ",
+		"%",
+		"%2B",
+		"&",
+		"=",
+		";",
+		"?",
+		"#",
+		`"`,
+		`\`,
+		"\r\n",
+		"\x00",
+		"ä",
+		"<",
+		"[",
+		"1",
+		"null",
+	}
 	text := func() string {
 		var b strings.Builder
 		for range random.IntN(6) {

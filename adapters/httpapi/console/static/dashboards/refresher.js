@@ -153,7 +153,9 @@ export class Refresher {
   async run(job, load, asOf) {
     await job.run(load, asOf);
     if (isDown()) job.forgetCost();
-    this.update();
+    // A whole update after each of hundreds of panels would cost more than drawing them.
+    if (job !== this.#preparation && this.#waiting.size > 0) this.startWaiting();
+    else this.update();
   }
 
   /** @param {Set<Panel>} inView */
