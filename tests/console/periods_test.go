@@ -112,7 +112,14 @@ func writeSales(u *user, p *node.Process, random *rand.Rand) (sales []sale) {
 				s := sale{shop, day.Add(time.Duration(hour)*time.Hour + 30*time.Minute), 1 + random.IntN(99)}
 				sales = append(sales, s)
 				totals[shop] += s.amount
-				fmt.Fprintf(&lines, "sold,shop=%s value=%d,total=%d %d\n", shop, s.amount, totals[shop], s.at.UnixNano())
+				fmt.Fprintf(
+					&lines,
+					"sold,shop=%s value=%d,total=%d %d\n",
+					shop,
+					s.amount,
+					totals[shop],
+					s.at.UnixNano(),
+				)
 			}
 		}
 	}

@@ -177,8 +177,8 @@ export class Chart {
 
   // cells returns the values in a row of the tooltip.
   cells({ line, value, earlier }) {
-    const isCompared = this.plot.layout.earlier !== undefined;
-    return [el("b", {}, this.write(line, value)), isCompared && el("b", { class: "earlier" }, this.write(line, earlier))];
+    const before = this.plot.layout.earlier && el("b", { class: "earlier" }, this.write(line, earlier));
+    return [el("b", {}, this.write(line, value)), before];
   }
 
   fillTip(time, rows, x, title) {

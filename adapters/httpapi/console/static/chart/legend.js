@@ -21,8 +21,10 @@ function columnsOf({ lines }, { figures = "" }) {
 }
 
 // entriesOf returns the figures of each line, and in earlier those of the period that it is compared with.
-const entriesOf = ({ lines, times }) => lines.map((line, index) =>
-  ({ ...figuresOf(line, times), name: line.name, line, index, earlier: line.earlier && figuresOf(line.earlier, times) }));
+const entriesOf = ({ lines, times }) => lines.map((line, index) => {
+  const [own, earlier] = bothPeriods(line).map((one) => figuresOf(one, times));
+  return { ...own, name: line.name, line, index, earlier };
+});
 
 const markOf = (chart, index) => lineMark(el("i", { class: "mark" }), chart.style(index));
 
@@ -132,7 +134,7 @@ export function names(data, chart, figures = "") {
     el("div", { class: "figure-list", ...group },
       el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, entries.flatMap(rows))));
   const earlier = shown.length === 0 && data.lines.find((line) => line.earlier)?.earlier;
-  const key = earlier ? [el("p", { class: "legend-note" }, `Lighter: ${earlier.label}`)] : [];
+  const key = earlier ? [el("p", { class: "legend-note" }, `Faded: ${earlier.label}`)] : [];
   return [keepScroll(list, chart), ...key, ...notes(data)];
 }
 
@@ -141,10 +143,11 @@ const linesInValues = 100;
 // values is a table of every window, the newest first. It has the first lines when there are very many.
 export function values({ times, lines: all }) {
   const lines = all.slice(0, linesInValues).flatMap(bothPeriods);
+  const headings = ["Time", ...lines.map((line) => headingOf(line, line.name))];
   const row = (time, i) => el("tr", {},
     el("th", { scope: "row" }, moment(time), lines.some(({ partial }) => partial.includes(time)) && " (partial)"),
     lines.map((line) => el("td", {}, inTable(line.allValues[i], line.unit, 6))));
-  const table = el("table", {}, el("thead", {}, el("tr", {}, ["Time", ...lines.map((line) => headingOf(line, line.name))].map((name) => el("th", { scope: "col" }, name)))),
+  const table = el("table", {}, el("thead", {}, el("tr", {}, headings.map((name) => el("th", { scope: "col" }, name)))),
     el("tbody", {}, times.map(row).reverse()));
   return all.length <= linesInValues ? table : el("div", {}, el("p", { class: "soft" }, `The first ${linesInValues} of ${all.length} series. The CSV file has all.`), table);
 }

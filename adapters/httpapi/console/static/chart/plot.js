@@ -13,7 +13,7 @@ const margin = { top: 10, side: 2, bottom: 28, label: 46 }; // label: at least, 
 const overhang = 4; // of lines and dots beyond the plot
 const toLabel = 10; // from the plot to the labels of an axis
 const labelHeight = 14;
-const earlierOpacity = 0.38;
+const earlierOpacity = { usual: 0.38, onAreas: 0.75 };
 const unsettledLine = { opacity: 0.5, dash: [2, 3] };
 
 export class Plot {
@@ -195,7 +195,7 @@ export class Plot {
     const layout = this.layout.earlier;
     const isPale = (i) => isUnsettled(earlier, this.data.times[i]);
     pen.save();
-    pen.globalAlpha = earlierOpacity;
+    pen.globalAlpha = this.span.stacked && !this.span.bars ? earlierOpacity.onAreas : earlierOpacity.usual;
     if (this.span.bars && layout.fills(earlier)) {
       const { lane, lanes } = this.layout.laneOf(line);
       const frame = { x: (time) => this.x(time), y: (value) => this.y(value, line), isPale };

@@ -1,12 +1,11 @@
 // @ts-check
 // The times of a comparison: which earlier period belongs to a query, and where its values go on the chart's axis.
 
-import { now } from "../base/api.js";
 import { isLocal, monthsIn, windowAt } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
 import { shownAt, whenShown } from "../base/zone.js";
 import { hasWindows } from "./languages.js";
-import { isRelative, range, resolved } from "./range.js";
+import { elapsedEnd, isRelative, range, resolved } from "./range.js";
 import { fillVariables, rangeVariables, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {(time: number) => number} Shift */
@@ -97,7 +96,7 @@ export function earlierOf(query) {
   const { from, to } = range(query);
   const keepsLength = query.view !== "" && isRelative(query); // as "the last hour" does
   const whole = { from: keepsLength ? back(to) - (to - from) : back(from), to: back(to) };
-  const end = from < now() ? back(Math.min(to, Math.floor(now()))) : whole.to;
+  const end = back(elapsedEnd(query));
   const promql = query.promql.replace(rangeVariables, (variable) => fillVariables(variable, resolved(query, whole)));
   const window = windowOf(query);
   const earlier = { ...resolved(query, { ...whole, to: end }), promql, window, commonWindow: window };

@@ -2,8 +2,8 @@
 // where a time has no value. key is derived from the labels, so it is stable across results. For PromQL, undrawn counts
 // the values that are infinite, NaN or histograms. reach is the usual interval between values in milliseconds, so that
 // a series sampled every five minutes has no gaps in a chart by seconds. allValues also has the values that are not
-// drawn because their times are in a series' omit. In a comparison, earlier is a line like its owner, with the values of
-// the earlier period and the label of that period.
+// drawn because their times are in a series' omit. In a comparison, earlier is a line like its owner, with the values
+// of the earlier period and the label of that period.
 
 import { named } from "./naming.js";
 
@@ -29,7 +29,8 @@ function ofMatrix(result) {
 
 // align makes lines of series, which may come from several queries. What else a series has stays with its line.
 export function align(series) {
-  const times = [...new Set(series.flatMap(bothPeriods).flatMap((s) => s.points.map(([time]) => time)))].sort((a, b) => a - b);
+  const allTimes = series.flatMap(bothPeriods).flatMap(({ points }) => points.map(([time]) => time));
+  const times = [...new Set(allTimes)].sort((a, b) => a - b);
   const position = new Map(times.map((time, i) => [time, i]));
   const seen = new Map(); // occurrences of each key: PromQL can return several metrics with the same labels
   const unique = (key) => {

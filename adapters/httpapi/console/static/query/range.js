@@ -28,9 +28,16 @@ export const isRelative = (query) => query.relative ?? (moves({ from: query.from
 
 export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
 
-// resolved returns a query with the ends that its time range has at one moment.
+// resolved returns a query with the ends that its time range has at one moment, and with that moment.
 export const resolved = (query, { from, to }) =>
-  ({ ...query, from: iso(from), to: iso(to), relative: isRelative(query) });
+  ({ ...query, from: iso(from), to: iso(to), relative: isRelative(query), resolvedAt: Math.floor(now()) });
+
+// elapsedEnd returns the end of the time range, or now if it has begun and not ended.
+export function elapsedEnd(query) {
+  const { from, to } = range(query);
+  const at = query.resolvedAt ?? Math.floor(now());
+  return from < at ? Math.min(to, at) : to;
+}
 
 // fixed returns the chart for a time range that does not move, no shorter than two seconds.
 export function fixed(chart, from, to) {

@@ -1,10 +1,9 @@
 // What the requests of all sources share: their limits, times and filters.
 
-import { now } from "../base/api.js";
 import { partialWindows, windowAt } from "../base/calendar.js";
 import { parseFilter } from "../promql/selector.js";
 import { coversRange, followsWindows, hasWindows, languageOf } from "./languages.js";
-import { iso, isRelative, range } from "./range.js";
+import { elapsedEnd, iso, isRelative, range } from "./range.js";
 import { windowOf } from "./windows.js";
 
 export const allLines = 10_000; // the most that a node returns
@@ -23,8 +22,7 @@ export function chartRange(query) {
 // partialTimes returns the starts of the windows that the chart of a query covers only in part.
 export function partialTimes(query) {
   if (!hasWindows(query)) return [];
-  const { from, to } = chartRange(query);
-  return partialWindows({ from, to: from < now() ? Math.min(to, now()) : to }, windowOf(query));
+  return partialWindows({ from: chartRange(query).from, to: elapsedEnd(query) }, windowOf(query));
 }
 
 // isoEnd writes the end of a range. Samples have microseconds, so a day does not end with 23:59:59.999.
@@ -32,10 +30,7 @@ export const isoEnd = (to) => iso(to).replace(":59.999Z", ":59.999999Z");
 
 // endOf returns the last time at which PromQL is evaluated. In the future some series have aged out of the lookback
 // and others have not, so sums and rates would drop.
-export function endOf(query) {
-  const { from, to } = range(query);
-  return from < now() && !coversRange(query) ? Math.min(to, Math.floor(now())) : to;
-}
+export const endOf = (query) => (coversRange(query) ? range(query).to : elapsedEnd(query));
 
 const emptyPattern = "^$"; // since url omits empty values
 const prefixes = { "=": "tag.", "!=": "not.", "=~": "match." };
