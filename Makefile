@@ -338,7 +338,7 @@ bench-basic: build $(PEER) # measure single requests beside etcd (apt install et
 
 .PHONY: bench-refresh
 bench-refresh: build $(PEER) # measure new and refreshed dashboards and an SLO rule (the node in 512 MiB needs Docker)
-	$(GO) run ./tests/bench -shapes refresh -peer $(PEER) $(BENCH)
+	$(GO) run ./tests/bench -shapes refresh,refresh-pods,refresh-year,refresh-year-s3 -peer $(PEER) $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes

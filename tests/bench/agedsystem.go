@@ -121,7 +121,7 @@ func (s *agedSystem) restart(ctx context.Context, remove ...string) {
 	s.do("restart", func() error { return s.awaitIdleAfterStart(ctx) })
 }
 
-func (s *agedSystem) restartCluster(ctx context.Context, whileDown func(dir string) error) error {
+func (s *system) restartCluster(ctx context.Context, whileDown func(dir string) error) error {
 	for _, n := range s.cluster.Nodes {
 		n.Kill()
 		if err := whileDown(n.Dir); err != nil {

@@ -91,7 +91,7 @@ func main() {
 	flag.StringVar(&o.chosen, "ask", "",
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
 			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; "+
-			"of the shape basic, some of requests,panels,flushes; of the shape refresh, some of one,three,small; "+
+			"of the shape basic, some of requests,panels,flushes; of the shapes refresh*, some of one,three,small; "+
 			"empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())

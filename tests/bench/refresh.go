@@ -12,34 +12,62 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/tests/bench/aged"
 	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-const refreshShape = "refresh"
+const (
+	refreshShape  = "refresh"
+	podsShape     = "refresh-pods"
+	yearShape     = "refresh-year"
+	yearInS3Shape = "refresh-year-s3"
+)
 
-// refreshTrial is a month that continues until now, with an SLO rule (refreshrule.go) and with dashboards
-// (refreshpanels.go). All systems have their default caches. They are measured in turn, and must have the same results.
+var refreshShapes = []string{refreshShape, podsShape, yearShape, yearInS3Shape}
+
+// liveLoad is a history that continues while it is queried.
+type liveLoad interface {
+	Next() scrape.Request
+	Extend(by time.Duration)
+	End() time.Time
+}
+
+// phase is a part of a refreshTrial with its own profile and peak memory.
+type phase struct {
+	name string
+	run  func(context.Context) error
+}
+
+// refreshTrial has dashboards (refreshpanels.go) of a history that continues until now: a month with an SLO rule
+// (refreshrule.go), or replaced pods or an archived year (refreshaged.go). All systems have their default caches. They
+// are measured in turn, and must have the same results.
 type refreshTrial struct {
 	trial
-	name     string
-	incoming *month.Load
-	browsers []*node.Client // by system
-	turn     int            // counts the loads of all dashboards
-	rows     []string
-	measured map[string][][]float64 // by row and system
-	wrong    error                  // the panels that differed; the run goes on, and then fails
+	name       string
+	incoming   liveLoad
+	dashboards []month.Dashboard
+	truth      storage.Queryable // the samples of incoming, or nil
+	stores     []*aged.Store     // by system, if the archive is in S3
+	browsers   []*node.Client    // by system
+	turn       int               // counts the loads of all dashboards
+	rows       []string
+	measured   map[string][][]float64 // by row and system
+	wrong      error                  // the panels that differed; the run goes on, and then fails
 }
 
 // measureRefreshes prints a table each for one node, three nodes, and a node in a small container.
-func measureRefreshes(ctx context.Context, o options, folder string, out io.Writer) error {
+func measureRefreshes(ctx context.Context, o options, shape, folder string, out io.Writer) error {
 	isPeer := func(s starter) bool { return s.name == "peer" }
 	parts := []string{"one", "three", "small"}
 	if o.chosen != "" {
 		parts = strings.Split(o.chosen, ",")
 	}
 	for _, part := range parts {
-		t := &refreshTrial{trial: trial{options: o}, name: part, measured: map[string][][]float64{}}
+		t := &refreshTrial{trial: trial{options: o}, name: shape + "." + part, measured: map[string][][]float64{}}
 		t.folder = filepath.Join(folder, refreshShape)
 		switch part {
 		case "one":
@@ -54,56 +82,87 @@ func measureRefreshes(ctx context.Context, o options, folder string, out io.Writ
 		if len(t.starters) == 0 || isPeer(t.starters[0]) {
 			return fmt.Errorf("-systems is %q, which leaves no node for the part %s", o.systems, part)
 		}
-		err := t.measure(ctx)
+		err := t.measure(ctx, shape)
 		t.printRatios(out)
 		//nolint:contextcheck // What was started ends in any case.
-		if err := errors.Join(err, t.wrong, t.stop(), os.RemoveAll(t.folder)); err != nil {
-			return fmt.Errorf("%s: %w", part, err)
+		err = errors.Join(err, t.wrong, t.stop(), os.RemoveAll(t.folder))
+		for _, store := range t.stores {
+			store.Close()
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
 	return nil
 }
 
-func (t *refreshTrial) measure(ctx context.Context) error {
+func (t *refreshTrial) measure(ctx context.Context, shape string) error {
+	prepare, err := t.chooseData(shape)
+	if err != nil {
+		return err
+	}
 	if err := t.start(ctx); err != nil {
 		return err
 	}
-	for _, s := range t.systems {
-		browser := node.NewClient(s.urls[0], browserConnections).WithTimeout(queryDurationMax)
-		defer browser.Close()
-		t.browsers = append(t.browsers, browser)
+	t.openBrowsers()
+	defer t.closeBrowsers()
+	for _, p := range []phase{{"ingest", t.ingest}, prepare, {"first-loads", t.loadFirst}, {"refreshes", t.refresh}} {
+		if err := t.runPhase(ctx, p); err != nil {
+			return err
+		}
 	}
-	for _, phase := range []struct {
-		name string
-		run  func(context.Context) error
-	}{
-		{"ingest", t.ingest}, {"rule", t.evaluateRule}, {"first-loads", t.loadFirst}, {"refreshes", t.refresh},
-	} {
-		began := time.Now()
-		var peaks, residentPeaks []func() int64
-		for _, s := range t.systems {
-			peaks = append(peaks, watchHighest(ctx, 4*memoryPoll, s.anonymous))
-			residentPeaks = append(residentPeaks, watchHighest(ctx, 4*memoryPoll, s.residentWithChildren))
-		}
-		err := t.profiled(ctx, t.name+"."+phase.name, t.systems, func() error { return phase.run(ctx) })
-		for i, peak := range peaks {
-			t.note(phase.name+": peak anonymous MiB", i, float64(peak()/mebi))
-			t.note(phase.name+": peak RSS MiB", i, float64(residentPeaks[i]()/mebi))
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", phase.name, err)
-		}
-		progress("%s: %s took %v", t.name, phase.name, time.Since(began).Round(time.Second))
+	if err := t.checkReused(ctx); err != nil || (shape != yearShape && shape != yearInS3Shape) {
+		return err
 	}
-	return t.checkReused(ctx)
+	return t.measureStat(ctx)
 }
 
-// ingest loads a month that leaves time for the rule and the refreshes. It does not end at a multiple of any step.
-func (t *refreshTrial) ingest(ctx context.Context) error {
-	end := time.Now().Add(-ruleHours*time.Hour - refreshSpan).Truncate(time.Minute).Add(-time.Second)
-	data := month.Scaled(t.seed, month.Span, end, t.scale)
+// chooseData sets the history and the dashboards of a shape, and returns the phase that follows its ingest. The history
+// leaves time for all phases, and does not end at a multiple of any step.
+func (t *refreshTrial) chooseData(shape string) (phase, error) {
+	end := time.Now().Add(-refreshSpan).Truncate(time.Minute).Add(-time.Second)
+	if shape != refreshShape {
+		return t.chooseAgedData(shape, end.Add(-time.Duration(t.rounds)*refreshInterval))
+	}
+	data := month.Scaled(t.seed, month.Span, end.Add(-ruleHours*time.Hour), t.scale)
 	progress("loading %v", data)
-	t.incoming = data.Load()
+	t.incoming, t.dashboards = data.Load(), month.Dashboards
+	return phase{"rule", t.evaluateRule}, nil
+}
+
+func (t *refreshTrial) openBrowsers() {
+	for _, s := range t.systems {
+		t.browsers = append(t.browsers, node.NewClient(s.urls[0], browserConnections).WithTimeout(queryDurationMax))
+	}
+}
+
+func (t *refreshTrial) closeBrowsers() {
+	for _, browser := range t.browsers {
+		browser.Close()
+	}
+	t.browsers = nil
+}
+
+func (t *refreshTrial) runPhase(ctx context.Context, p phase) error {
+	began := time.Now()
+	var peaks, residentPeaks []func() int64
+	for _, s := range t.systems {
+		peaks = append(peaks, watchHighest(ctx, 4*memoryPoll, s.anonymous))
+		residentPeaks = append(residentPeaks, watchHighest(ctx, 4*memoryPoll, s.residentWithChildren))
+	}
+	err := t.profiled(ctx, t.name+"."+p.name, t.systems, func() error { return p.run(ctx) })
+	for i, peak := range peaks {
+		t.note(p.name+": peak anonymous MiB", i, float64(peak()/mebi))
+		t.note(p.name+": peak RSS MiB", i, float64(residentPeaks[i]()/mebi))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", p.name, err)
+	}
+	progress("%s: %s took %v", t.name, p.name, time.Since(began).Round(time.Second))
+	return nil
+}
+
+func (t *refreshTrial) ingest(ctx context.Context) error {
 	took, err := sendShape(ctx, source{t.incoming.Next, math.Inf(1)}, t.systems, t.connections)
 	if err != nil {
 		return err

@@ -87,25 +87,34 @@ func (t *refreshTrial) refresh(ctx context.Context) error {
 // because the first one may still be busy with the last write.
 func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary variation) error {
 	t.turn++
-	for _, d := range month.Dashboards {
-		results := make([][]month.Result, len(t.systems))
-		for k := range t.systems {
-			i := (t.turn + k) % len(t.systems)
-			got, cpu, err := t.loadPanels(ctx, i, d.Requests(t.incoming.End()), vary)
-			if err != nil {
-				return fmt.Errorf("%s of %s: %w", d.Name, t.systems[i].name, err)
-			}
-			results[i] = got
-			t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
+	for _, d := range t.dashboards {
+		if err := t.loadDashboard(ctx, d, t.incoming.End(), kind, vary); err != nil {
+			return err
 		}
-		for i, s := range t.systems {
-			tolerance := month.Exact
-			if s.peer {
-				tolerance = d.OfPeer
-			}
-			if err := comparePanels(results[i], results[0], tolerance); err != nil {
-				t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kind, s.name, err))
-			}
+	}
+	return nil
+}
+
+func (t *refreshTrial) loadDashboard(
+	ctx context.Context, d month.Dashboard, now time.Time, kind string, vary variation,
+) error {
+	results := make([][]month.Result, len(t.systems))
+	for k := range t.systems {
+		i := (t.turn + k) % len(t.systems)
+		got, cpu, err := t.loadPanels(ctx, i, d.Requests(now), vary)
+		if err != nil {
+			return fmt.Errorf("%s of %s: %w", d.Name, t.systems[i].name, err)
+		}
+		results[i] = got
+		t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
+	}
+	for i, s := range t.systems {
+		tolerance := month.Exact
+		if s.peer {
+			tolerance = d.OfPeer
+		}
+		if err := comparePanels(results[i], results[0], tolerance); err != nil {
+			t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kind, s.name, err))
 		}
 	}
 	return nil
@@ -113,7 +122,7 @@ func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary var
 
 // checkReused compares what the first system reuses with what it computes. That needs no other system.
 func (t *refreshTrial) checkReused(ctx context.Context) error {
-	for _, d := range month.Dashboards {
+	for _, d := range t.dashboards {
 		requests := d.Requests(t.incoming.End())
 		reused, _, errReused := t.loadPanels(ctx, 0, requests, unvaried)
 		computed, _, errComputed := t.loadPanels(ctx, 0, requests, variantOf)
@@ -123,6 +132,25 @@ func (t *refreshTrial) checkReused(ctx context.Context) error {
 		if err := comparePanels(reused, computed, month.Exact); err != nil {
 			return fmt.Errorf("%s, refreshed against computed: %w", d.Name, err)
 		}
+		if err := t.checkTrue(ctx, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkTrue compares a dashboard of the first system with Prometheus' engine, if the trial has the samples for that.
+func (t *refreshTrial) checkTrue(ctx context.Context, d month.Dashboard) error {
+	if t.truth == nil {
+		return nil
+	}
+	got, _, errGot := t.loadPanels(ctx, 0, d.Requests(t.incoming.End()), unvaried)
+	want, errWant := d.Expected(ctx, t.truth, t.incoming.End())
+	if err := errors.Join(errGot, errWant); err != nil {
+		return err
+	}
+	if err := comparePanels(got, want, month.Exact); err != nil {
+		return fmt.Errorf("%s, against Prometheus' engine: %w", d.Name, err)
 	}
 	return nil
 }

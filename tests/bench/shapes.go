@@ -50,7 +50,8 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape, hostsShape, refreshShape, agedShape, everydayShape, historyShape, basicShape}
+	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape, basicShape}
+	names = append(names, refreshShapes...)
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
 	}
@@ -78,8 +79,10 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	if err == nil && slices.Contains(strings.Split(o.shapes, ","), hostsShape) {
 		err = measureMonth(ctx, o, hostsShape, folder, out)
 	}
-	if err == nil && slices.Contains(strings.Split(o.shapes, ","), refreshShape) {
-		err = measureRefreshes(ctx, o, folder, out)
+	for _, shape := range refreshShapes {
+		if err == nil && slices.Contains(strings.Split(o.shapes, ","), shape) {
+			err = measureRefreshes(ctx, o, shape, folder, out)
+		}
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), agedShape)) {
 		err = measureAged(ctx, o, folder, out)

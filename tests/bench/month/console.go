@@ -1,10 +1,13 @@
 package month
 
 import (
+	"context"
 	"maps"
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/prometheus/prometheus/storage"
 )
 
 // overview has the charts of a dashboard of all hosts and pods.
@@ -43,6 +46,44 @@ var Dashboards = []Dashboard{
 	{"30 days by 30 minutes", Span, 30 * time.Minute, overview, Similar},
 	{"7 days of each pod", 7 * day, 30 * time.Minute, eachPod, Similar},
 	{"SLO value", Span, 0, []string{latencySLO}, Similar},
+}
+
+const podsByNamespace = `sum by (namespace) (rate(container_cpu_usage_seconds_total[$__rate_interval]))`
+
+// Dashboards of one panel, for aged.NewPods and aged.NewHosts.
+var (
+	PodCharts = []Dashboard{
+		{"one pod, 2 days", 2 * day, 30 * time.Minute, []string{
+			`sum(rate(container_cpu_usage_seconds_total{pod="app-0-0"}[$__rate_interval]))`,
+		}, Similar},
+		{"all pods, 7 days", 7 * day, 30 * time.Minute, []string{podsByNamespace}, Similar},
+		{"all pods, 30 days", Span, 2 * time.Hour, []string{podsByNamespace}, Similar},
+	}
+	YearChart = Dashboard{
+		"year's chart", 365 * day, day, []string{`sum by (zone) (rate(requests_total[$__rate_interval]))`}, Similar,
+	}
+	YearStat = Dashboard{"year's stat", 365 * day, 0, []string{`avg(avg_over_time(disk_used_gigabytes[$__range]))`}, Similar}
+)
+
+// Expected returns what Prometheus' engine computes for the Requests of each panel.
+func (d Dashboard) Expected(ctx context.Context, source storage.Queryable, now time.Time) (panels []Result, _ error) {
+	now = now.Truncate(time.Second)
+	for _, expr := range d.panels {
+		starts := []time.Time{now}
+		if d.step > 0 {
+			starts = append(starts, now.Add(-d.span).Truncate(d.step))
+		}
+		all := Result{}
+		for _, start := range starts {
+			some, err := evaluate(ctx, source, interpolate(expr, d.span, d.step), start, now, d.step)
+			if err != nil {
+				return nil, err
+			}
+			maps.Copy(all, some)
+		}
+		panels = append(panels, all)
+	}
+	return panels, nil
 }
 
 // Requests returns the paths that the console requests for each panel. A chart has one for the multiples of the step,
