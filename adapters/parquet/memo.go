@@ -24,6 +24,10 @@ type memo struct {
 		entries map[memoKey]*list.Element
 		// Batches of samples are apart, so that a long scan does not evict the indexes that its next run needs.
 		batches, others shelf
+		// Blocks of steps give way only to each other, see memosteps.go.
+		steps    shelf
+		requests uint64            // for blocks, so far
+		missed   map[uint64]uint64 // the number of the last request that found nothing, by the hash of its key
 	}
 }
 
@@ -42,6 +46,7 @@ type memoEntry struct {
 func newMemo(bytesMax int64) *memo {
 	m := &memo{bytesMax: bytesMax}
 	m.mu.entries = map[memoKey]*list.Element{}
+	m.mu.missed = map[uint64]uint64{}
 	return m
 }
 
@@ -75,10 +80,14 @@ func (m *memo) putBatch(key memoKey, chunks []byte) {
 }
 
 func (m *memo) put(entry memoEntry) {
-	entry.bytes += int64(memoEntryBytes + len(entry.key.metric))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mu.entries[entry.key] != nil || entry.bytes > m.bytesMax {
+	m.putLocked(entry)
+}
+
+func (m *memo) putLocked(entry memoEntry) {
+	entry.bytes += int64(memoEntryBytes + len(entry.key.metric))
+	if m.mu.entries[entry.key] != nil || entry.bytes > m.bytesMax-m.mu.steps.bytes {
 		return
 	}
 	m.mu.entries[entry.key] = entry.shelf.recent.PushFront(entry)
@@ -87,13 +96,18 @@ func (m *memo) put(entry memoEntry) {
 		if m.mu.others.bytes > larger.bytes {
 			larger = &m.mu.others
 		}
-		oldest, _ := larger.recent.Remove(larger.recent.Back()).(memoEntry)
-		delete(m.mu.entries, oldest.key)
-		larger.bytes -= oldest.bytes
+		m.evictLocked(larger)
 	}
 }
 
-func (m *memo) bytesLocked() int64 { return m.mu.batches.bytes + m.mu.others.bytes }
+// evictLocked evicts the least recently used entry of a shelf.
+func (m *memo) evictLocked(from *shelf) {
+	oldest, _ := from.recent.Remove(from.recent.Back()).(memoEntry)
+	delete(m.mu.entries, oldest.key)
+	from.bytes -= oldest.bytes
+}
+
+func (m *memo) bytesLocked() int64 { return m.mu.batches.bytes + m.mu.others.bytes + m.mu.steps.bytes }
 
 // ReclaimableBytes returns the memory of what is kept of decoded objects.
 func (a *Archive) ReclaimableBytes() int64 {
@@ -107,5 +121,5 @@ func (a *Archive) Reclaim() {
 	a.memo.mu.Lock()
 	defer a.memo.mu.Unlock()
 	clear(a.memo.mu.entries)
-	a.memo.mu.batches, a.memo.mu.others = shelf{}, shelf{}
+	a.memo.mu.batches, a.memo.mu.others, a.memo.mu.steps = shelf{}, shelf{}, shelf{}
 }

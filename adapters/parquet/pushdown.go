@@ -10,9 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
-// ArchivePushdown implements outbound.ArchiveReader. It reads the days once, in order. The parts of the query take
-// turns, so that the files which they share are still in the cache.
-func (a *Archive) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
+// computeSteps reads the days once, in order. The parts of the query take turns, so that the files which they share are
+// still in the cache.
+func (a *Archive) computeSteps(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
 	stream := rangefunc.NewStream(q, func() error { return context.Cause(ctx) })
 	defer stream.Close()
 	if err := a.newReader(view).prefetching(func(f *prefetcher) error {

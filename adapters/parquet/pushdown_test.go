@@ -23,13 +23,16 @@ func (w *world) comparePushdown(t *testing.T) {
 		Function: pick(w, rangefunc.CountOverTime, rangefunc.MinOverTime, rangefunc.Newest),
 		Range:    pick(w, time.Hour, 7*time.Hour, 2*day),
 	}
-	q := must(rangefunc.NewQuery(pick(w, time.Hour, 5*time.Hour).Milliseconds(), pick(w, 2, 50), part))
+	q := must(rangefunc.NewQuery(pick(w, time.Hour, 5*time.Hour).Milliseconds(), pick(w, 1, 2, 50), part))
 	byTags := func(table rangefunc.Table) map[string]rangefunc.Group {
 		groups := map[string]rangefunc.Group{}
 		for _, g := range table.Groups {
 			groups[fmt.Sprint(g.Tags)] = rangefunc.Group{First: g.First, Counts: g.Counts, Extremes: g.Extremes}
 		}
 		return groups
+	}
+	for range pick(w, 0, 2) { // The third request is served from memory.
+		must(w.ArchivePushdown(t.Context(), w.view, q))
 	}
 	got := must(w.ArchivePushdown(t.Context(), w.view, q))[0]
 	want := must(w.shards.Pushdown(t.Context(), worldShards, q))[0]
@@ -100,7 +103,7 @@ func BenchmarkPushdown(b *testing.B) {
 		f.writeColumns(b, d, load.Columns(int(day/shape.Interval), "m"))
 	}
 	var table rangefunc.Table
-	query := func() { table = must(f.ArchivePushdown(b.Context(), f.view, hourly(rangefunc.Rate, days)))[0] }
+	query := func() { table = must(f.computeSteps(b.Context(), f.view, hourly(rangefunc.Rate, days)))[0] }
 	sum := func(path string) error {
 		return f.scanner.run(b.Context(), "SELECT sum(value), sum(epoch_us(time))"+fromFile, []any{path},
 			func(engine.DataChunk) error { return nil })

@@ -274,6 +274,9 @@ func eachBatch(
 				for j := i; j < len(targets) && rowsOf(&targets[j]).from < limit; j++ {
 					batch.to = min(rowsOf(&targets[j]).to, limit)
 				}
+				if shared := targets[i].shared; shared.to > 0 {
+					batch = rows{max(shared.from, limit-batchRows), min(shared.to, limit)}
+				}
 				if err := load(batch); err != nil {
 					return err
 				}

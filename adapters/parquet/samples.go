@@ -49,6 +49,7 @@ func (c *collector) selection() *selection {
 	s := c.reader.selection(c.selector.Metric, c.selector.Matchers, c.selector.Range.Interval())
 	s.keys = slices.Sorted(slices.Values(c.selector.Keys))
 	s.exhaustive = !c.selector.Newest
+	s.isPage = s.exhaustive && len(s.keys) > 0
 	return s
 }
 

@@ -32,6 +32,7 @@ type selection struct {
 	manifestsOnly bool // no series files are fetched ahead
 	newestOnly    bool // of each series only the newest finite sample is needed
 	exhaustive    bool // the walk is not expected to end early
+	isPage        bool // other reads will need the matching series that are not among keys
 
 	needles        []string // what the key of each matching series contains
 	mask           mask
@@ -86,6 +87,7 @@ type target struct {
 	byRecord  bool
 	restSpans metric.Intervals
 	deleted   deletedEvents // do not count, although they are in spans
+	shared    rows          // unless empty, the samples that are worth decoding with those of the piece
 }
 
 // extent returns the span from the first to the last time that counts.
@@ -135,12 +137,34 @@ func (s *selection) mayMatch(p *piece) bool {
 	_, ofMetric := slices.BinarySearch(s.metrics, p.Metric)
 	_, listed := slices.BinarySearch(s.keys, p.Key)
 	return ofMetric && (listed || len(s.keys) == 0) && s.within.Overlaps(p.times()) &&
-		p.Key > s.after && (s.upTo == "" || p.Key <= s.upTo) &&
-		!slices.ContainsFunc(s.needles, func(needle string) bool { return !strings.Contains(p.Key, needle) })
+		p.Key > s.after && (s.upTo == "" || p.Key <= s.upTo) && s.hasNeedles(p)
+}
+
+func (s *selection) hasNeedles(p *piece) bool {
+	return !slices.ContainsFunc(s.needles, func(needle string) bool { return !strings.Contains(p.Key, needle) })
+}
+
+// sharedRows returns the samples of pieces that all pages of a read may need together. If each page decoded only its
+// own, each would decode the same row groups, and remember a batch that no other one finds.
+func (s *selection) sharedRows(pieces []piece) rows {
+	for len(pieces) > 0 && !s.hasNeedles(&pieces[0]) {
+		pieces = pieces[1:]
+	}
+	for len(pieces) > 0 && !s.hasNeedles(&pieces[len(pieces)-1]) {
+		pieces = pieces[:len(pieces)-1]
+	}
+	if len(pieces) == 0 {
+		return rows{}
+	}
+	return rows{pieces[0].samples.from, pieces[len(pieces)-1].samples.to}
 }
 
 // appendTargets appends the pieces that may have selected samples.
 func (s *selection) appendTargets(targets []target, pieces []piece) ([]target, error) {
+	var shared rows
+	if s.isPage {
+		shared = s.sharedRows(pieces)
+	}
 	for i := range pieces {
 		if !s.mayMatch(&pieces[i]) {
 			continue
@@ -150,6 +174,7 @@ func (s *selection) appendTargets(targets []target, pieces []piece) ([]target, e
 		if err != nil {
 			return nil, err
 		}
+		t.shared = shared
 		if len(t.spans)+len(t.restSpans) > 0 && !t.settled {
 			targets = append(targets, t)
 		}

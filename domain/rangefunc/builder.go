@@ -206,11 +206,21 @@ func (t *table) requireMetadata(metadata string) {
 	t.Metadata = metadata
 }
 
+const typeTag, unitTag = "__type__", "__unit__"
+
+// NeededTags returns the keys of the only tags that a Builder looks at, or nil if it needs all.
+func (p *Part) NeededTags() []string {
+	if p.Without {
+		return nil
+	}
+	return append(slices.Clone(p.Tags), typeTag, unitTag, metric.TemporalityTag)
+}
+
 // metadataOf returns a string that is equal for series of the same type and unit, and empty for those without.
 func metadataOf(tags metric.Tags) string {
 	var text []byte
 	for i := range tags.Len() {
-		if tag := tags.At(i); tag.Key == "__type__" || tag.Key == "__unit__" {
+		if tag := tags.At(i); tag.Key == typeTag || tag.Key == unitTag {
 			text = strconv.AppendQuote(append(text, tag.Key...), tag.Value)
 		}
 	}

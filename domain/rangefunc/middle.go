@@ -9,7 +9,7 @@ import (
 // Middle has the few points that stand for all samples of a series in a span, for one function and any range that
 // covers the span. For a counter they are the first and the last sample, and the two around each reset.
 type Middle struct {
-	Span    metric.Interval // whole hours, so that it splits no rollup
+	Span    metric.Interval // whole hours where there are rollups, so that it splits none
 	times   []int64
 	values  []float64
 	samples int // for which the points stand
@@ -26,6 +26,9 @@ func (f Function) HasMiddle() bool {
 	}
 }
 
+// HasMiddles reports whether a part has a single range, and a function for which a Middle can stand for samples.
+func (q Query) HasMiddles(part int) bool { return q.steps == 1 && q.parts[part].Function.HasMiddle() }
+
 // IsEmpty reports whether the series has no sample in the span.
 func (m *Middle) IsEmpty() bool { return m.samples == 0 }
 
@@ -35,7 +38,7 @@ const middleBytes = 112
 // Bytes returns the memory in use.
 func (m *Middle) Bytes() int64 { return int64(middleBytes + 8*cap(m.times) + 8*cap(m.values)) }
 
-// fill sets the middle from the points of a series. With areCounts each value is a number of samples.
+// fill appends what stands for the points of a series. With areCounts each value is a number of samples.
 func (m *Middle) fill(p *points, f Function, areCounts bool) {
 	first, next := p.within(m.Span)
 	times, values := p.times[first:next], p.values[first:next]
@@ -68,6 +71,17 @@ func (m *Middle) fill(p *points, f Function, areCounts bool) {
 			}
 		}
 	}
+}
+
+// extend adds the points of a series that follow those of the middle, and come before a time.
+func (m *Middle) extend(p *points, f Function, before int64) {
+	m.Span.To = before - 1
+	samples := m.samples + len(p.values)
+	m.fill(p, f, false)
+	both := points{times: m.times, values: m.values}
+	m.times, m.values = nil, nil
+	m.fill(&both, f, false)
+	m.samples = samples
 }
 
 // insertMiddle replaces the points in the span of a middle by its own. It returns how many samples these omit.

@@ -2,6 +2,8 @@ package rangefunc
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -56,8 +58,10 @@ type Recorded struct {
 }
 
 // Bytes returns the memory in use.
-func (r *Recorded) Bytes() (n int64) {
-	for _, g := range r.table.Groups {
+func (r *Recorded) Bytes() int64 { return r.table.bytes() }
+
+func (t Table) bytes() (n int64) {
+	for _, g := range t.Groups {
 		n += int64(groupBytes + 4*cap(g.Counts) + 16*cap(g.Sums) + 8*cap(g.Extremes))
 		for _, tag := range g.Tags {
 			n += int64(len(tag.Key) + len(tag.Value))
@@ -114,6 +118,29 @@ func (b *Builder) Replay(part int, from *Recorded, steps Steps, to *Recorder) er
 	return nil
 }
 
+// Excerpt returns some steps of a result as that of their Slice, for which no sample was read, and its memory. It
+// returns nil if a part was rejected, or if the copy would exceed bytesMax.
+func (r Result) Excerpt(steps Steps, bytesMax int64) (excerpt Result, bytes int64) {
+	for _, whole := range r {
+		t := whole.cut(steps)
+		bytes += t.bytes()
+		if whole.Rejected || bytes > bytesMax {
+			return nil, 0
+		}
+		t.Groups = slices.Clone(t.Groups) // without spare capacity
+		for _, g := range t.Groups {
+			g.First -= steps.First
+			g.Counts, g.Sums, g.Extremes = slices.Clone(g.Counts), slices.Clone(g.Sums), slices.Clone(g.Extremes)
+			g.Tags = slices.Clone(g.Tags)
+			for i, tag := range g.Tags { // They would keep the keys of whole series.
+				g.Tags[i] = metric.Tag{Key: strings.Clone(tag.Key), Value: strings.Clone(tag.Value)}
+			}
+		}
+		excerpt = append(excerpt, t)
+	}
+	return excerpt, bytes
+}
+
 // cut returns the values of a table at some steps, in the memory of t.
 func (t Table) cut(steps Steps) Table {
 	cut := Table{Metadata: t.Metadata, Groups: make([]*Group, 0, len(t.Groups))}
@@ -128,12 +155,12 @@ func (t Table) cut(steps Steps) Table {
 		if lo >= hi {
 			continue
 		}
-		some := &Group{Tags: g.Tags, First: g.First + lo, Counts: g.Counts[lo:hi]}
+		some := &Group{Tags: g.Tags, First: g.First + lo, Counts: g.Counts[lo:hi:hi]}
 		if g.Sums != nil {
-			some.Sums = g.Sums[lo:hi]
+			some.Sums = g.Sums[lo:hi:hi]
 		}
 		if g.Extremes != nil {
-			some.Extremes = g.Extremes[lo:hi]
+			some.Extremes = g.Extremes[lo:hi:hi]
 		}
 		cut.Groups = append(cut.Groups, some)
 	}

@@ -26,6 +26,15 @@ func (q Query) Slice(parts []int, steps Steps) (Slice, error) {
 	return Slice{Query: slice.WithMemoryBudget(q.MemoryBudget()), of: parts, first: steps.First}, err
 }
 
+// SliceSteps is Slice for all parts.
+func (q Query) SliceSteps(steps Steps) (Slice, error) {
+	parts := make([]int, len(q.parts))
+	for i := range parts {
+		parts[i] = i
+	}
+	return q.Slice(parts, steps)
+}
+
 // Across returns the steps whose ranges of a part begin before the millisecond of at, but do not end before it. The
 // ranges of earlier steps lie before that time, and those of later ones have nothing before it.
 func (q Query) Across(part int, at metric.Timestamp) Steps {

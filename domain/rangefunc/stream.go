@@ -13,9 +13,12 @@ const tailBytes = 512
 // separableTailsMax bounds the tails of a separable part. Further series are computed piece by piece.
 const separableTailsMax = 4096
 
+// condenseSamplesMin is the number of samples from which a tail is worth replacing by a Middle.
+const condenseSamplesMin = 32
+
 // Stream computes a Result from samples that come by time rather than by series, as in files of days. It keeps only the
-// samples that later steps need, and rejects a part if those exceed the memory budget. It is not safe for concurrent
-// use.
+// samples that later steps need, or their Middle, and rejects a part if those exceed the memory budget. It is not safe
+// for concurrent use.
 type Stream struct {
 	builder *Builder
 	ended   func() error
@@ -35,6 +38,7 @@ type tail struct {
 	next    int              // the first step that is not computed
 	columns []rawdata.Column // none is empty
 	samples int
+	middle  *Middle // stands for the samples before columns, or is nil
 	charged int64
 }
 
@@ -52,20 +56,34 @@ func (s *Stream) IsRejected(part int) bool { return s.builder.IsRejected(part) }
 
 // Append adds the next samples of a series, at least one. It does not keep the slices.
 func (s *Stream) Append(part int, series metric.Series, times []int64, values []float64) error {
-	if s.IsRejected(part) {
+	return s.appendColumn(part, series, rawdata.ColumnOf(times, values))
+}
+
+// AppendColumns is Append for columns.
+func (s *Stream) AppendColumns(part int, series metric.Series, columns []rawdata.Column) error {
+	for _, c := range columns {
+		if err := s.appendColumn(part, series, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Stream) appendColumn(part int, series metric.Series, c rawdata.Column) error {
+	if s.IsRejected(part) || c.Len() == 0 {
 		return nil
 	}
 	q := &s.builder.query
 	if len(s.parts[part].list) >= separableTailsMax && q.parts[part].IsSeparable() {
-		piece := Series{Tags: series.Tags(), Columns: []rawdata.Column{rawdata.ColumnOf(times, values)}}
+		piece := Series{Tags: series.Tags(), Columns: []rawdata.Column{c}}
 		return s.builder.Add(part, piece, &s.scratch, s.ended)
 	}
-	s.builder.tables[part].SamplesRead += int64(len(times))
+	s.builder.tables[part].SamplesRead += int64(c.Len())
 	t := s.parts[part].of(series)
-	t.columns = append(t.columns, rawdata.ColumnOf(times, values))
-	t.samples += len(times)
+	t.columns = append(t.columns, c)
+	t.samples += c.Len()
 
-	complete := q.Across(part, metric.Timestamp(times[len(times)-1])).First
+	complete := q.Across(part, metric.Timestamp(c.At(c.Len()-1))).First
 	needed := q.startOf(part, complete)
 	// Waiting until half of the samples can be dropped keeps the cost of long ranges linear.
 	if 2*t.countBefore(needed) >= t.samples {
@@ -74,10 +92,13 @@ func (s *Stream) Append(part int, series metric.Series, times []int64, values []
 		}
 		t.dropBefore(needed)
 	}
+	if complete == 0 && q.HasMiddles(part) {
+		s.condense(part, t)
+	}
 	if n := len(t.columns); n > 0 {
 		t.columns[n-1] = copyOf(t.columns[n-1])
 	}
-	if s.charge(t, int64(tailBytes+len(series.Key())+t.samples*rawdata.SampleBytes)) != nil {
+	if s.charge(t, t.bytes()) != nil {
 		s.builder.tables[part].Crowded = !s.IsRejected(part)
 		s.builder.tables[part].reject()
 	}
@@ -85,6 +106,30 @@ func (s *Stream) Append(part int, series metric.Series, times []int64, values []
 		s.discard(part)
 	}
 	return nil
+}
+
+// condense moves the samples of a tail into its middle. The last millisecond stays, since it may get further samples.
+func (s *Stream) condense(part int, t *tail) {
+	q := &s.builder.query
+	t.dropBefore(q.startOf(part, 0))
+	// A middle grows with the resets of a counter. Waiting for as many samples keeps the cost linear.
+	if t.samples < condenseSamplesMin || (t.middle != nil && t.samples < len(t.middle.values)) {
+		return
+	}
+	if t.middle == nil {
+		t.middle = &Middle{Span: metric.Instant(q.startOf(part, 0))}
+	}
+	p, f := &s.scratch.window.points, q.parts[part].Function
+	p.gather(t.columns)
+	open := millis(p.times[len(p.times)-1]) * microsPerMilli
+	closed := after(p.times, 0, open-1)
+	p.times, p.values = p.times[:closed], p.values[:closed]
+	if !p.filter(f) {
+		s.builder.tables[part].reject()
+		return
+	}
+	t.middle.extend(p, f, open)
+	t.dropBefore(open)
 }
 
 // Advance says that a part gets no more samples before a time. It finishes the series that have none in the ranges
@@ -140,7 +185,8 @@ func (s *Stream) compute(part int, t *tail, next int) error {
 	}
 	steps := Steps{First: t.next, Next: next}
 	t.next = next
-	return s.builder.add(part, Series{Tags: t.series.Tags(), Columns: t.columns}, steps, &s.scratch, s.ended)
+	series := Series{Tags: t.series.Tags(), Columns: t.columns, Middle: t.middle}
+	return s.builder.add(part, series, steps, &s.scratch, s.ended)
 }
 
 // charge sets the memory of a tail.
@@ -162,6 +208,14 @@ func (all *tails) of(series metric.Series) *tail {
 		all.list = append(all.list, t)
 	}
 	return t
+}
+
+func (t *tail) bytes() int64 {
+	n := int64(tailBytes + len(t.series.Key()) + t.samples*rawdata.SampleBytes)
+	if t.middle != nil {
+		n += t.middle.Bytes()
+	}
+	return n
 }
 
 func (t *tail) countBefore(at int64) (samples int) {

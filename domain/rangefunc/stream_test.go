@@ -44,13 +44,19 @@ func TestStreamEqualsCompute(t *testing.T) {
 			First:    rapid.Int64Range(-5, 100).Draw(r, "first"),
 		}
 		step := rapid.Int64Range(1, 30).Draw(r, "step")
-		q := orPanic(rangefunc.NewQuery(step, rapid.IntRange(1, 60).Draw(r, "steps"), part))
+		steps, samples := rapid.IntRange(1, 60).Draw(r, "steps"), 20
+		if rapid.Bool().Draw(r, "one long range") {
+			steps, samples = 1, 250
+			part.Range += 120 * time.Millisecond
+			part.First += 150
+		}
+		q := orPanic(rangefunc.NewQuery(step, steps, part))
 		anyTime := rapid.Map(rapid.Int64Range(0, timeMax/1000-1), func(ms int64) int64 { return ms * 1000 })
 		anyValue := rapid.SampledFrom([]float64{0, 1, 5, 17, -3, metric.StaleMarker})
 		ties := rapid.Bool().Draw(r, "ties")
 		var all []rawdata.Series
 		for _, key := range []string{"m", `m{a="b"}`} {
-			times := slices.Sorted(slices.Values(rapid.SliceOfN(anyTime, 20, 80).Draw(r, "times")))
+			times := slices.Sorted(slices.Values(rapid.SliceOfN(anyTime, samples, 4*samples).Draw(r, "times")))
 			if !ties {
 				times = slices.Compact(times)
 			}
@@ -87,6 +93,30 @@ func TestStreamEqualsCompute(t *testing.T) {
 			r.Fatal(diff)
 		}
 	})
+}
+
+// TestStreamCondensesOneLongRange has memory for a hundredth of a counter that counts from 1 to 10,000, ten times.
+func TestStreamCondensesOneLongRange(t *testing.T) {
+	const samples, period = 100_000, 10_000
+	for f, want := range map[rangefunc.Function]float64{
+		rangefunc.AvgOverTime: 5000.5, rangefunc.CountOverTime: samples, rangefunc.MaxOverTime: period,
+		rangefunc.Resets: 9, rangefunc.Increase: samples,
+	} {
+		q := orPanic(rangefunc.NewQuery(0, 1, rangefunc.Part{
+			Metric: orPanic(metric.New("m")), Function: f, Aggregation: rangefunc.Max,
+			Range: samples * time.Second, First: (samples - 1) * 1000,
+		}))
+		stream := rangefunc.NewStream(q.WithMemoryBudget(&boundedMemory{limit: 16_000}), t.Context().Err)
+		series := orPanic(metric.ParseSeriesKey("m"))
+		for i := range int64(samples) {
+			orPanic(0, stream.Append(0, series, []int64{i * 1e6}, []float64{float64(i%period + 1)}))
+		}
+		got := orPanic(stream.Result())[0]
+		if got.Rejected || !cmp.Equal(got.Groups[0].Extremes[0], want, cmpopts.EquateApprox(1e-15, 0)) {
+			t.Errorf("function %d: %+v, want %v", f, got, want)
+		}
+		stream.Close()
+	}
 }
 
 // TestStreamHoldsOneRange has a new series every second.

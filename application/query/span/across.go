@@ -55,27 +55,71 @@ func (a *attempt) eachSeries(
 // computeAcross computes a query from its samples, because no other node has all of a series at once. It rejects the
 // query if that exceeds a limit, since PromQL's engine can read a series in pieces.
 func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefunc.Result, error) {
-	b := rangefunc.NewBuilder(q)
-	var scratch rangefunc.Scratch
-	for part, selector := range q.Samples().Selectors() {
-		order := rawdata.BySeries
-		if q.Parts()[part].IsSeparable() {
-			order = rawdata.AnyOrder
-		}
-		err := a.eachSeries(ctx, selector, order, q.MemoryBudget(), func(s rawdata.Series) error {
-			if b.IsRejected(part) {
-				return errRejected
-			}
-			return b.Add(part, rangefunc.Series{Tags: s.Series.Tags(), Columns: s.Columns}, &scratch, ctx.Err)
-		})
+	result := make(rangefunc.Result, len(q.Parts()))
+	for part := range result {
+		var err error
+		result[part], err = a.computePart(ctx, q.OnlyPart(part))
 		if fault.KindOf(err) == fault.Unprocessable {
 			return q.Rejected(), nil
 		}
-		if err != nil && !errors.Is(err, errRejected) {
+		if err != nil {
 			return nil, err
 		}
 	}
-	return b.Result(), nil
+	return result, nil
+}
+
+// computePart computes a query of one part. Files hold days, so it reads by series only what it cannot read by time.
+func (a *attempt) computePart(ctx context.Context, q rangefunc.Query) (rangefunc.Table, error) {
+	if q.Parts()[0].IsSeparable() {
+		return a.addEachSeries(ctx, q, rawdata.AnyOrder)
+	}
+	if q.HasMiddles(0) {
+		memory := outbound.NewMemoryScope(q.MemoryBudget())
+		table, err := a.streamByTime(ctx, q.WithMemoryBudget(memory))
+		if !table.Crowded && !cursor.IsTooLarge(err) {
+			return table, err
+		}
+		memory.Release()
+	}
+	return a.addEachSeries(ctx, q, rawdata.BySeries)
+}
+
+// addEachSeries computes a query of one part, and keeps nothing of the series that it has read.
+func (a *attempt) addEachSeries(ctx context.Context, q rangefunc.Query, order rawdata.Order) (rangefunc.Table, error) {
+	b := rangefunc.NewBuilder(q)
+	var scratch rangefunc.Scratch
+	err := a.eachSeries(ctx, q.Samples().Selectors()[0], order, q.MemoryBudget(), func(s rawdata.Series) error {
+		if b.IsRejected(0) {
+			return errRejected
+		}
+		return b.Add(0, rangefunc.Series{Tags: s.Series.Tags(), Columns: s.Columns}, &scratch, ctx.Err)
+	})
+	if err != nil && !errors.Is(err, errRejected) {
+		return rangefunc.Table{}, err
+	}
+	return b.Result()[0], nil
+}
+
+// streamByTime computes a query of one part in one pass over its days, and keeps a few points of each series.
+func (a *attempt) streamByTime(ctx context.Context, q rangefunc.Query) (rangefunc.Table, error) {
+	stream := rangefunc.NewStream(q, ctx.Err)
+	defer stream.Close()
+	selector := q.Samples().Selectors()[0]
+	err := a.eachSeries(ctx, selector, rawdata.AnyOrder, q.MemoryBudget(), func(s rawdata.Series) error {
+		if stream.IsRejected(0) {
+			return errRejected
+		}
+		return stream.AppendColumns(0, s.Series, s.Columns)
+	})
+	if err != nil && !errors.Is(err, errRejected) {
+		return rangefunc.Table{}, err
+	}
+	result, err := stream.Result()
+	if err != nil {
+		return rangefunc.Table{}, err
+	}
+	return result[0], nil
 }
 
 // foldAcross computes partials from samples, one series after the other.
