@@ -93,6 +93,7 @@ func openStorage(
 		MemtableTargetBytes: c.MemtableTarget(),
 		MemoryBytesMax:      int64(c.DuckDBMemory),
 		CacheBytesMax:       c.CacheBytes(),
+		QueryBytesMax:       int64(c.QueryMemory),
 		Threads:             c.Threads(),
 		Disk:                n.parquet, // the disk without the archive's cache
 		OnlyReplica:         c.Role() == cluster.Embedded || view.State().Blueprint().ReplicationFactor == 1,

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -122,6 +123,22 @@ func (d *dashboard) refresh() {
 		d.checkParts(samples, step, int(dashboardHours*hour/step)+1, d.parts(90*time.Minute, first))
 	}
 	d.checkParts(samples, 0, 1, d.parts(dashboardHours*time.Hour, d.now))
+	d.checkAggregates(samples)
+}
+
+// checkAggregates compares selectors that differ only in their times, their matchers, or the tags that they need.
+func (d *dashboard) checkAggregates(samples []sample) {
+	d.Helper()
+	from := d.now - dashboardHours*hour
+	for _, spec := range []aggregate.QuerySpec{
+		{Range: rangeOf(d, from, from+hour)},
+		{Range: rangeOf(d, from, d.now)},
+		{Range: rangeOf(d, from, d.now), GroupBy: []string{"h"}},
+		{Range: rangeOf(d, from, d.now), Matchers: d.host("c")},
+	} {
+		spec.Metric = nameOf(d, "m")
+		d.check(spec, samples, 0)
+	}
 }
 
 // checkParts compares a pushdown with the functions of samples, which are ascending.
@@ -204,6 +221,8 @@ func testRepeated(t env) {
 		{"deletion by label", func(d *dashboard) { d.deleteOf(d.host("a"), 70*hour, 75*hour) }},
 		{"ended series", (*dashboard).evictIdle},
 		{"returning series", func(d *dashboard) { d.overwrite("c", 61*hour) }},
+		{"series that ends again", (*dashboard).evictIdle},
+		{"ended series that loses its end", func(d *dashboard) { d.deleteOf(d.host("c"), 59*hour, d.now) }},
 		{"deleted ended series", func(d *dashboard) { d.deleteOf(d.host("d"), 0, d.now) }},
 		{"expiry", func(d *dashboard) { d.step(cutoffsAt(1, 42*hour+1, 0)) }},
 		{"longer retention", func(d *dashboard) { d.step(cutoffsAt(2, 0, 0)) }},
@@ -239,9 +258,13 @@ func testRepeated(t env) {
 	}
 }
 
-// testRepeatedSnapshot replaces a shard by one with the same history of flushes, but other values.
+// testRepeatedSnapshot replaces a shard by one with the same history of flushes, but other values and ended series.
 func testRepeatedSnapshot(t env) {
 	from, to := newDashboard(t, 1), newDashboard(t, 2)
+	for host, d := range map[string]*dashboard{"x": from, "y": to} {
+		d.step(operation{samples: d.scrapes(host, 45*hour, 47*hour)})
+		d.evictIdle()
+	}
 	to.refresh()
 	to.refresh()
 	from.flushAll()

@@ -27,7 +27,8 @@ type Ended struct {
 	Generation uint64 // in which it ended or last changed; 0 if it is as Load found it
 }
 
-// Evicted summarizes the ended series of a metric that are not in the catalog. All of them have samples.
+// Evicted summarizes the ended series of a metric that are not in the catalog. All of them have samples. Equal
+// summaries of one metric stand for the same rows: Load lowers Count, and every other change raises Version.
 type Evicted struct {
 	Count          int
 	Oldest, Newest int64  // bounds of their newest samples
@@ -242,6 +243,9 @@ func (c *Catalog) Insert(rows []Row) error {
 
 // Union returns the IDs of a and b in a new slice, each once. All three are ascending.
 func Union(a, b []SeriesID) []SeriesID {
+	if len(b) > len(a) {
+		a, b = b, a
+	}
 	all := make([]SeriesID, 0, len(a)+len(b))
 	for _, id := range b {
 		n, both := slices.BinarySearch(a, id)

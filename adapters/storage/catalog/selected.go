@@ -8,8 +8,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// Selected holds a batch of evicted series for one query, interned like those of a catalog. Add them all, then
-// call Finish; from then on it is immutable.
+// Selected holds a batch of evicted series, interned like those of a catalog. Add them all, then call Finish; from
+// then on it is immutable, and queries may share it.
 type Selected struct {
 	parts  *Catalog // only its names, tags and tag sets are used
 	series []selectedSeries
@@ -18,11 +18,15 @@ type Selected struct {
 type selectedSeries struct {
 	id     SeriesID
 	entry  entry // in parts
+	first  int64 // as in Row
 	newest newest
 }
 
 // selectedBytes is the size of a selectedSeries in a growing slice, and of its ID in the lists of a query.
-const selectedBytes = 56
+const selectedBytes = 64
+
+// SelectedPagesBytes is what a Selected takes beyond its Bytes: the first page of its names, tags and tag sets.
+const SelectedPagesBytes = 32 << 10
 
 // NewSelected returns an empty selection.
 func NewSelected() *Selected {
@@ -37,7 +41,9 @@ func (s *Selected) Add(row Row, name metric.Metric, tags []metric.Tag) error {
 	if err != nil {
 		return fmt.Errorf("series %d: %w", row.ID, err)
 	}
-	s.series = append(s.series, selectedSeries{id: row.ID, entry: e, newest: newest{at: row.Last, value: row.Value}})
+	s.series = append(s.series, selectedSeries{
+		id: row.ID, entry: e, first: row.First, newest: newest{at: row.Last, value: row.Value},
+	})
 	return nil
 }
 
@@ -47,9 +53,23 @@ func (s *Selected) Bytes() int64 { return s.parts.bytes + selectedBytes*int64(le
 // Finish returns the IDs of the series, ascending.
 func (s *Selected) Finish() []SeriesID {
 	slices.SortFunc(s.series, func(a, b selectedSeries) int { return cmp.Compare(a.id, b.id) })
-	ids := make([]SeriesID, len(s.series))
+	s.parts = &Catalog{content: s.parts.content, bytes: s.parts.bytes} // Only Add needs the rest.
+	return s.Reaching(metric.AllTime)
+}
+
+// Len returns the number of series.
+func (s *Selected) Len() int { return len(s.series) }
+
+// Reaching returns the IDs of the series that may have samples in a span, ascending.
+func (s *Selected) Reaching(span metric.Interval) []SeriesID {
+	var ids []SeriesID
 	for i := range s.series {
-		ids[i] = s.series[i].id
+		if x := &s.series[i]; x.newest.at >= span.From && x.first <= span.To {
+			if ids == nil {
+				ids = make([]SeriesID, 0, len(s.series)-i)
+			}
+			ids = append(ids, x.id)
+		}
 	}
 	return ids
 }

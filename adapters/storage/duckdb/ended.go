@@ -15,6 +15,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+// The evicted series that a selector holds at once may take 1/evictedDivisor of the memory for queries, or
+// evictedBytesMin if that is more.
+const (
+	evictedDivisor  = 8
+	evictedBytesMin = 8 << 20
+)
+
 // endedIndex implements memtable.EndedIndex with the file of a replica. It returns ErrReplaced if the file is attached
 // again meanwhile; see retryReplaced and readForWrite.
 type endedIndex struct {

@@ -27,7 +27,11 @@ const (
 
 // newReader returns a reader with the rest of the cache's memory.
 func (s *Store) newReader() *read.Reader {
-	return read.New(s, s.options.CacheBytesMax-s.options.CacheBytesMax/recentDivisor, s.options.Threads)
+	return read.New(s, read.Options{
+		CacheBytesMax:   s.options.CacheBytesMax - s.options.CacheBytesMax/recentDivisor,
+		EvictedBytesMax: max(evictedBytesMin, s.options.QueryBytesMax/evictedDivisor),
+		Threads:         s.options.Threads,
+	})
 }
 
 // Recent implements read.Shard.

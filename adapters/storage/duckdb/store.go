@@ -88,6 +88,8 @@ type Options struct {
 	// CacheBytesMax bounds the query cache of encoded and decoded samples (QUERY_CACHE_MEMORY_LIMIT). 0 means the
 	// default, and a negative number disables the cache.
 	CacheBytesMax int64
+	// QueryBytesMax is the limit of the queries' memory budgets (QUERY_MEMORY_LIMIT), or 0 if that is unknown.
+	QueryBytesMax int64
 	// SeriesMax bounds the series of a shard; 0 means metric.SeriesPerShardMax.
 	SeriesMax int
 	// Disk returns the free space; nil means that of the file system of Directory.

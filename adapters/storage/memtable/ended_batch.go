@@ -51,31 +51,13 @@ func (v *View) lifetimes() metric.Interval {
 	return times
 }
 
-// takeEvicted adds the evicted series to v itself, where they are cached like others, unless they are too many or
-// mostly single events.
-func (v *View) takeEvicted(ctx context.Context) error {
-	all, events, err := v.batches.read(ctx, v.batches.needs.EvictedBytes)
-	if all == nil || err != nil {
-		return err
-	}
-	if 2*events > len(all.all) {
-		v.batches.first = all
-		return nil
-	}
-	v.ids = catalog.Union(v.ids, all.ids)
-	v.all = catalog.Union(v.all, all.all)
-	v.newest = append(v.newest, all.newest...)
-	v.selected, v.list = all.selected, all.list
-	return nil
-}
-
 // EachBatch calls use with views of the selected series that v lacks, as of the same moment. Each is charged to the
 // query until use returns. It may be called once.
 func (v *View) EachBatch(ctx context.Context, use func(*View) error) (err error) {
 	for b := v.batches; err == nil && b.hasMore(); b.first = nil {
 		batch := b.first
 		if batch == nil {
-			batch, _, err = b.read(ctx, batchBytesMax)
+			batch, err = b.readNext(ctx)
 		}
 		if batch != nil && err == nil {
 			err = cmp.Or(use(batch), b.charge(-batch.selected.Bytes()))
@@ -87,17 +69,36 @@ func (v *View) EachBatch(ctx context.Context, use func(*View) error) (err error)
 // hasMore reports whether there may be another batch. b may be nil.
 func (b *batches) hasMore() bool { return b != nil && (b.first != nil || b.next < b.end) }
 
-// read returns a view of the next range, and how many of its series have one sample. The view is nil if the range has
-// no series, or more than bytesMax of them; a narrower one is then tried next.
-func (b *batches) read(ctx context.Context, bytesMax int64) (batch *View, events int, err error) {
+// readNext returns a view of the next range, or nil as read does.
+func (b *batches) readNext(ctx context.Context) (*View, error) {
+	selected, _, err := b.read(ctx, b.blank.lifetimes(), batchLimits{series: batchBytesMax, events: batchBytesMax})
+	if selected == nil || err != nil {
+		return nil, err
+	}
+	return b.viewOf(selected), b.charge(selected.Bytes())
+}
+
+// batchLimits bound the bytes of a batch. events applies if most of its series have one sample.
+type batchLimits struct{ series, events int64 }
+
+// read returns the series of the next range that reach lifetimes, and whether most have one sample. It returns nil if
+// the range has none, or too many; a narrower one is then tried next.
+func (b *batches) read(
+	ctx context.Context, lifetimes metric.Interval, limits batchLimits,
+) (selected *catalog.Selected, areEvents bool, err error) {
 	end := min(b.next+b.width, b.end)
-	selected := catalog.NewSelected()
-	err = b.scan(ctx, end, func(row catalog.Row, tags []metric.Tag) error {
+	selected = catalog.NewSelected()
+	events, bytesMax := 0, limits.series
+	err = b.scan(ctx, end, lifetimes, func(row catalog.Row, tags []metric.Tag) error {
 		if row.First == row.Last {
 			events++
 		}
 		if err := selected.Add(row, b.blank.query.Metric(), tags); err != nil {
 			return errIndex(err)
+		}
+		areEvents, bytesMax = 2*events > selected.Len(), limits.series
+		if areEvents {
+			bytesMax = limits.events
 		}
 		if selected.Bytes() > bytesMax && end > b.next+1 {
 			return errEnough
@@ -106,9 +107,15 @@ func (b *batches) read(ctx context.Context, bytesMax int64) (batch *View, events
 	})
 	ids := selected.Finish()
 	if err != nil || !b.advance(end, ids, float64(selected.Bytes())/float64(max(1, bytesMax))) || len(ids) == 0 {
-		return nil, 0, err
+		return nil, false, err
 	}
-	batch = new(b.blank)
+	return selected, areEvents, nil
+}
+
+// viewOf returns a view of those selected series that count for the query.
+func (b *batches) viewOf(selected *catalog.Selected) *View {
+	batch := new(b.blank)
+	ids := selected.Reaching(batch.lifetimes())
 	batch.ids, batch.all = ids, ids
 	batch.selected, batch.list = selected, batch.list.With(selected)
 	if b.needs.Newest {
@@ -116,7 +123,7 @@ func (b *batches) read(ctx context.Context, bytesMax int64) (batch *View, events
 		batch.newest = b.table.takeNewestLocked(&batch.selection, batch.from, batch.to)
 		b.table.mu.RUnlock()
 	}
-	return batch, events, b.charge(selected.Bytes())
+	return batch
 }
 
 // advance chooses the next range, after the one up to end has filled a fraction of a batch with ids. It reports
@@ -142,23 +149,38 @@ func (b *batches) advance(end int64, ids []catalog.SeriesID, fill float64) (comp
 }
 
 // scan calls use for the selected series of the range up to end, with the tags that the query needs.
-func (b *batches) scan(ctx context.Context, end int64, use func(catalog.Row, []metric.Tag) error) error {
-	q := b.blank.query
+func (b *batches) scan(
+	ctx context.Context, end int64, lifetimes metric.Interval, use func(catalog.Row, []metric.Tag) error,
+) error {
+	matchers := b.blank.query.Matchers()
 	filter := b.state.filter()
 	filter.IDFrom, filter.IDTo = catalog.SeriesID(b.next), catalog.SeriesID(end-1)
-	lifetimes := b.blank.lifetimes()
 	filter.LastFrom, filter.FirstTo = lifetimes.From, lifetimes.To
 	filter.Keys = b.needs.Keys
+	keys, needsAll := b.neededTags()
 	switch {
-	case !b.needs.OnlyFolds || q.NeedsSeries() || q.HasSteps():
-		return b.table.scanMatching(ctx, b.state, filter, q.Matchers(), use)
-	case len(q.GroupBy()) == 0 && q.Matchers().IsZero():
+	case needsAll:
+		return b.table.scanMatching(ctx, b.state, filter, matchers, use)
+	case len(keys) == 0 && matchers.IsZero():
 		return b.table.scan(ctx, b.state, filter, func(row catalog.Row) error { return use(row, nil) })
 	}
-	grouping := q.GroupBy()
-	return b.table.scanMatching(ctx, b.state, filter, q.Matchers(), func(row catalog.Row, tags []metric.Tag) error {
-		return use(row, slices.DeleteFunc(tags, func(t metric.Tag) bool { return !slices.Contains(grouping, t.Key) }))
+	return b.table.scanMatching(ctx, b.state, filter, matchers, func(row catalog.Row, tags []metric.Tag) error {
+		return use(row, slices.DeleteFunc(tags, func(t metric.Tag) bool { return !slices.Contains(keys, t.Key) }))
 	})
+}
+
+// neededTags returns the keys of the tags that the query needs, unless it needs all.
+func (b *batches) neededTags() (keys []string, needsAll bool) {
+	switch q := &b.blank.query; {
+	case b.needs.Tags != nil:
+		return b.needs.Tags, false
+	case !b.needs.OnlyFolds || q.NeedsSeries():
+		return nil, true
+	case q.HasSteps():
+		return append(slices.Clone(q.GroupBy()), metric.TemporalityTag), false
+	default:
+		return q.GroupBy(), false
+	}
 }
 
 func (b *batches) charge(bytes int64) error {

@@ -31,10 +31,11 @@ type View struct {
 	continued  map[catalog.SeriesID]bool
 	neighbours neighbours
 
-	newest  []newestSample // see Needs.Newest
-	batches *batches       // nil if no evicted series may be selected
-	isBatch bool
-	hasAll  bool // see HasAllSelected
+	newest   []newestSample     // see Needs.Newest
+	resident []catalog.SeriesID // those of ids that are in the catalog, if evicted ones have joined them
+	batches  *batches           // nil if no evicted series may be selected
+	isBatch  bool
+	hasAll   bool // see HasAllSelected
 }
 
 // part is one series' samples in one generation: a frozen column, or a copy of an active one.
@@ -54,7 +55,7 @@ type selection struct {
 	layout uint64 // of the table
 
 	evicted  catalog.Evicted   // of the metric
-	selected *catalog.Selected // the evicted series among ids, or nil
+	selected *catalog.Selected // has the evicted series among ids, or is nil
 }
 
 // Needs says what a view has to hold. The zero value is all that its query selects.
@@ -64,8 +65,12 @@ type Needs struct {
 	Newest bool
 	// OnlyFolds lets evicted series lack the tags that View.Fold does not use.
 	OnlyFolds bool
+	// Tags, unless nil, lets evicted series lack the tags with other keys.
+	Tags []string
 	// EvictedBytes bounds the evicted series in the view itself, which stay charged to the query. See View.EachBatch.
 	EvictedBytes int64
+	// Cache, unless nil, spares repeated queries the lookup of those series.
+	Cache EvictedCache
 }
 
 // View returns the view for q. If ctx is canceled, it returns the cause.

@@ -39,6 +39,8 @@ func (w *pushdownReceiver) retainsColumns() bool { return false }
 func (w *pushdownReceiver) defers(int) bool      { return false }
 func (w *pushdownReceiver) isDone(part int) bool { return w.builder.IsRejected(part) }
 
+func (w *pushdownReceiver) neededTags(part int) []string { return w.query.Parts()[part].NeededTags() }
+
 func (w *pushdownReceiver) newest(part int, found []rawdata.Series) error {
 	for i := range found {
 		series := rangefunc.Series{Tags: found[i].Series.Tags(), Columns: found[i].Columns}

@@ -58,22 +58,33 @@ type Files interface {
 
 // Reader executes queries. It is safe for concurrent use.
 type Reader struct {
-	files         Files
-	cache         *cache.Cache
-	cacheBytesMax int64
-	threads       int
-	batches       chan struct{} // one value for each workspace in use
-	sizes         sampleSizes
-	cachedBytes   atomic.Int64 // see TakeCached
-	recentHits    atomic.Uint64
-	reuses        atomic.Uint64
+	files           Files
+	cache           *cache.Cache
+	cacheBytesMax   int64
+	evictedBytesMax int64
+	threads         int
+	batches         chan struct{} // one value for each workspace in use
+	sizes           sampleSizes
+	cachedBytes     atomic.Int64 // see TakeCached
+	recentHits      atomic.Uint64
+	reuses          atomic.Uint64
 }
 
-// New returns a reader that caches up to cacheBytesMax bytes of samples and uses at most the given threads per query.
-func New(files Files, cacheBytesMax int64, threads int) *Reader {
+// Options configure a Reader.
+type Options struct {
+	CacheBytesMax int64
+	// EvictedBytesMax bounds the evicted series that a selector reads together with active ones, and so through the
+	// cache.
+	EvictedBytesMax int64
+	Threads         int // of one query
+}
+
+// New returns a reader.
+func New(files Files, o Options) *Reader {
 	return &Reader{
-		files: files, cache: cache.New(cacheBytesMax), cacheBytesMax: cacheBytesMax, threads: threads,
-		batches: make(chan struct{}, workspacesMax(cacheBytesMax, threads)),
+		files: files, cache: cache.New(o.CacheBytesMax), cacheBytesMax: o.CacheBytesMax,
+		evictedBytesMax: o.EvictedBytesMax, threads: o.Threads,
+		batches: make(chan struct{}, workspacesMax(o.CacheBytesMax, o.Threads)),
 	}
 }
 
@@ -115,7 +126,7 @@ func (s *Reader) Partials(
 	defer release()
 	series := outbound.NewMemoryScope(q.MemoryBudget())
 	defer series.Release()
-	sources, err := all.sources(ctx, q.WithMemoryBudget(series), memtable.Needs{OnlyFolds: true})
+	sources, err := s.sources(ctx, all, q.WithMemoryBudget(series), memtable.Needs{OnlyFolds: true})
 	if err != nil {
 		return aggregate.Table{}, err
 	}

@@ -53,7 +53,7 @@ func (all middles) Bytes() (n int64) {
 // plan decides what each selection reuses and records, and removes the times from its spans that it need not read.
 func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 	hasSteps := w.query.Steps() > 1
-	if !hasSteps && !w.query.Parts()[part.selector].Function.HasMiddle() {
+	if !hasSteps && !w.query.HasMiddles(part.selector) {
 		return
 	}
 	var identity string
@@ -98,6 +98,9 @@ func (r *reuse) planSteps(p *selection, q rangefunc.Query, part int) {
 		if steps := q.Within(part, p.unchangedSince(r.past.Basis)); !steps.IsEmpty() {
 			r.recorded, r.replayed = recorded, steps
 			p.spans = p.spans.Without(q.NeededOnlyBy(part, steps))
+			if ids := p.view.SelectedIn(p.spans.Hull()); len(ids) > 0 { // A selection needs at least one.
+				p.ids = ids
+			}
 		}
 	}
 	if stored := q.Within(part, r.basis.Times); !stored.IsEmpty() && stored != r.replayed {

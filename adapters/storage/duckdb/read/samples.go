@@ -30,6 +30,8 @@ type receiver interface {
 	defers(samples int) bool
 	// isDone reports whether the selector's further series are not needed.
 	isDone(selector int) bool
+	// neededTags returns the keys of the only tags that a selector's series need, or nil if they need all.
+	neededTags(selector int) []string
 	// newest takes the series whose newest sample is enough.
 	newest(selector int, found []rawdata.Series) error
 	// series takes the columns of a series, or its summary. found.Series is not set.
@@ -60,8 +62,8 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 		if err != nil {
 			return err
 		}
-		needs := memtable.Needs{Keys: selector.Keys, Newest: selector.Newest}
-		sources, err := watched.sources(ctx, query.WithMemoryBudget(evicted), needs)
+		needs := memtable.Needs{Keys: selector.Keys, Newest: selector.Newest, Tags: to.neededTags(i)}
+		sources, err := s.sources(ctx, watched, query.WithMemoryBudget(evicted), needs)
 		if err != nil {
 			return err
 		}
@@ -165,6 +167,8 @@ func (b *sharedBudget) admit(s *rawdata.Series) error {
 func (a *resultReceiver) retainsColumns() bool    { return true }
 func (a *resultReceiver) defers(samples int) bool { return a.budget.defers(samples) }
 func (a *resultReceiver) isDone(int) bool         { return false }
+
+func (a *resultReceiver) neededTags(int) []string { return nil }
 
 func (a *resultReceiver) newest(selector int, found []rawdata.Series) error {
 	for i := range found {

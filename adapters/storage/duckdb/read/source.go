@@ -60,14 +60,14 @@ func watch(shards []Shard, hold bool) (all watchedShards, release func()) {
 	}
 }
 
-// evictedBytesMax bounds the evicted series that a selector reads together with active ones, and so through the cache.
-const evictedBytesMax = 8 << 20
-
 // sources returns each shard's data for q, without that of eachBatch.
-func (all watchedShards) sources(ctx context.Context, q aggregate.Query, needs memtable.Needs) ([]source, error) {
-	needs.EvictedBytes = evictedBytesMax / int64(max(1, len(all)))
+func (s *Reader) sources(
+	ctx context.Context, all watchedShards, q aggregate.Query, needs memtable.Needs,
+) ([]source, error) {
+	needs.EvictedBytes = s.evictedBytesMax / int64(max(1, len(all)))
 	sources := make([]source, len(all))
 	for i, w := range all {
+		needs.Cache = evictedCache{watched: w, cache: s.cache}
 		view, err := w.shard.Memtable().View(ctx, q, needs)
 		if err != nil {
 			return nil, fmt.Errorf("read shard %d: %w", w.shard.ID(), err)
