@@ -49,7 +49,7 @@ func compute(request Request, tables Tables) (Result, error) {
 // computation is what Compute knows between its rounds. It is also the Tables of the computations that it starts.
 type computation struct {
 	Tables
-	request Request    // after rankWholeRange, its query has only the ranked groups
+	request Request    // after readRanked, its query has only the ranked groups
 	ranked  [][]string // the tags of those groups, in their order
 	kept    []Group
 	extent  extent
@@ -87,11 +87,10 @@ func newComputation(request Request, tables Tables) *computation {
 // run has all steps of a request, in their order.
 func (c *computation) run() error {
 	if c.request.Ranking != nil && !c.request.Query.window.IsZero() {
-		if err := c.rankWholeRange(); err != nil || len(c.ranked) == 0 {
+		if err := c.readRanked(); err != nil || len(c.ranked) == 0 {
 			return err
 		}
-	}
-	if err := c.readSamples(); err != nil {
+	} else if err := c.readSamples(); err != nil {
 		return err
 	}
 	if err := c.readHolds(); err != nil {
@@ -140,7 +139,8 @@ func (c *computation) rankWholeRange() error {
 	for _, g := range whole.kept {
 		c.ranked = append(c.ranked, slices.Clone(g.Tags))
 	}
-	c.samplesRead, c.truncated, c.warnings = whole.samplesRead, whole.truncated, whole.warnings
+	c.samplesRead += whole.samplesRead
+	c.truncated, c.warnings = whole.truncated, whole.warnings
 	c.extent = whole.extent
 	c.extent.windows = metric.NoTime
 	c.bytes = int64(len(c.ranked)) * groupBytes
