@@ -106,7 +106,14 @@ func (t *refreshTrial) measure(ctx context.Context, shape string) error {
 	}
 	t.openBrowsers()
 	defer t.closeBrowsers()
-	for _, p := range []phase{{"ingest", t.ingest}, prepare, {"first-loads", t.loadFirst}, {"refreshes", t.refresh}} {
+	err = t.runPhase(ctx, phase{"ingest", t.ingest})
+	if err == nil && shape == podsShape { // A node that has ended series during the ingest would wait for an hour.
+		err = t.restartCold(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	for _, p := range []phase{prepare, {"first-loads", t.loadFirst}, {"refreshes", t.refresh}} {
 		if err := t.runPhase(ctx, p); err != nil {
 			return err
 		}

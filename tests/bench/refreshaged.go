@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/bench/aged"
 	"github.com/raftmetrics/raftmetrics/tests/bench/month"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
@@ -48,12 +49,17 @@ func (t *refreshTrial) startStores() error {
 
 // awaitEvicted waits until the series of replaced pods have ended, and flushes them. The next write evicts them.
 func (t *refreshTrial) awaitEvicted(ctx context.Context) error {
-	active := int(2 * aged.LivePods * t.scale) // Those of yesterday may not have ended yet.
+	const firstRoundMax = 76 * time.Second // after a start, in which a leader ends series
+	if err := fleet.Pause(ctx, firstRoundMax); err != nil {
+		return err
+	}
+	const idleMax = 1024 // A shard does not end fewer series.
+	active := int(2*aged.LivePods*t.scale) + shards*idleMax
 	return onAll(t.systems, func(_ int, s *system) error {
 		if s.peer {
 			return nil
 		}
-		if left := s.awaitEnded(ctx, active); left > 2*float64(active) {
+		if left := s.awaitEnded(ctx, active); left > 1.1*float64(active) {
 			return fmt.Errorf("%s still has %v active series", s.name, left)
 		}
 		return s.settle(ctx)

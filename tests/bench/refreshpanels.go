@@ -80,6 +80,9 @@ func (t *refreshTrial) refresh(ctx context.Context) error {
 			return err
 		}
 	}
+	for _, d := range t.dashboards {
+		progress("%s, CPU ms of each refresh, by system: %.1f", d.Name, t.measured[d.Name+", refresh: CPU ms"])
+	}
 	return nil
 }
 
