@@ -28,7 +28,9 @@ func (w *world) writeTokens() (path string) {
 func (w *world) refreshes() (requests []request) {
 	for i := range w.panels {
 		p := &w.panels[i]
-		p.move(w.rand)
+		if !w.has("fixed-panels") {
+			p.move(w.rand)
+		}
 		requests = append(requests, p.request(w, ""), p.request(w, pick(w, restrictedHosts...)))
 	}
 	return requests
@@ -51,8 +53,9 @@ func (w *world) glance() error {
 }
 
 // readPanels is a refresh that must succeed like any read.
-func (w *world) readPanels() error {
-	requests := w.refreshes()
+func (w *world) readPanels() error { return w.readAll(w.refreshes()) }
+
+func (w *world) readAll(requests []request) error {
 	return w.read(archived, func(ctx context.Context, c *node.Client) error {
 		for _, do := range requests {
 			if err := do(ctx, c); err != nil {
@@ -72,8 +75,8 @@ func (w *world) checkReuse() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if w.archive.prefix != "" { // Its days gain nothing, and may be most of a range.
-		return inOrder(w.readPanels, w.readPanels)
+	if w.archive.prefix != "" { // Its steps are reused from the third request on, which no metric counts.
+		return w.readAll(slices.Repeat(w.refreshes(), 3))
 	}
 	reused := 0
 	for _, p := range w.panels {

@@ -31,7 +31,8 @@ var features = []feature{
 	{"seals", 50, []string{"FLUSH_EVERY=5s", "RAFTMETRICS_TEST_SEAL_BYTES=1024", "RAFTMETRICS_TEST_SCRUB_PERIOD=10s"}},
 	{"no-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=0"}},
 	{"no-pushdown", 20, []string{"PROMQL_PUSHDOWN=false"}},
-	{"must-reuse", 0, nil}, // for scripts: the step reuse fails if no panel has enough samples
+	{"must-reuse", 0, nil},   // for scripts: the step reuse fails if no panel has enough samples
+	{"fixed-panels", 0, nil}, // for scripts: the panels do not move, so that all of their steps repeat
 }
 
 // row is a kind of step.
