@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -80,6 +81,27 @@ func TestLookupServesOnlyItsTimes(t *testing.T) {
 	f(10*hour, 20*hour, map[string]uint64{"noon0": 2})
 	f(0, 20*hour, map[string]uint64{"early0": 2, "noon0": 2})
 	f(0, 4*day, map[string]uint64{"early0": 2, "noon0": 2, "late0": 2})
+}
+
+func TestLookupServesOnlyItsSeries(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.append(podsAt("a", 3, hour, 2*hour))
+	p.append(samplesAt("m1", 3, hour, 2*hour))
+	p.evictAll()
+	f := func(text string, want int, keys ...string) {
+		t.Helper()
+		name, _ := metric.New(text)
+		q, err := rawdata.NewQuery(rawdata.Selector{Metric: name, Keys: keys})
+		must(t, err)
+		if got, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q); err != nil || len(got[0]) != want {
+			t.Errorf("%s with the keys %q: %v, %v, want %d series", text, keys, got, err, want)
+		}
+	}
+	f("m0", 1, `m0{pod="a1"}`)
+	f("m0", 3)
+	f("m0", 1, `m0{pod="a2"}`)
+	f("m1", 3)
 }
 
 // TestLookupSeesChangedSeries repeats an instant selector, whose values come from the lookup itself.
