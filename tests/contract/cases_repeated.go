@@ -118,12 +118,12 @@ func (d *dashboard) refresh() {
 	d.Helper()
 	samples := contentOf(d.log).samples
 	slices.SortStableFunc(samples, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
+	d.checkAggregates(samples)
 	for _, step := range []int64{hour, 3 * hour} {
 		first := d.now/step*step - dashboardHours*hour
 		d.checkParts(samples, step, int(dashboardHours*hour/step)+1, d.parts(90*time.Minute, first))
 	}
 	d.checkParts(samples, 0, 1, d.parts(dashboardHours*time.Hour, d.now))
-	d.checkAggregates(samples)
 }
 
 // checkAggregates compares selectors that differ only in their times, their matchers, or the tags that they need.
@@ -265,6 +265,8 @@ func testRepeatedSnapshot(t env) {
 		d.step(operation{samples: d.scrapes(host, 45*hour, 47*hour)})
 		d.evictIdle()
 	}
+	to.crash() // Its shard has then just been opened, as it has after the snapshot.
+	to.begin(1)
 	to.refresh()
 	to.refresh()
 	from.flushAll()
