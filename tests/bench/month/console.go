@@ -62,7 +62,13 @@ var (
 	YearChart = Dashboard{
 		"year's chart", 365 * day, day, []string{`sum by (zone) (rate(requests_total[$__rate_interval]))`}, Similar,
 	}
-	YearStat = Dashboard{"year's stat", 365 * day, 0, []string{`avg(avg_over_time(disk_used_gigabytes[$__range]))`}, Similar}
+	YearStat = Dashboard{
+		"year's stat",
+		365 * day,
+		0,
+		[]string{`avg(avg_over_time(disk_used_gigabytes[$__range]))`},
+		Similar,
+	}
 )
 
 // Expected returns what Prometheus' engine computes for the Requests of each panel.

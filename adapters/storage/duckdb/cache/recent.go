@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
@@ -28,9 +27,16 @@ type Recent struct {
 type segment struct {
 	times   metric.Interval
 	series  []shardfile.Place // ascending
-	offsets []uint32          // offsets in chunks: one per series, and the end
-	// per series in log order, each prefixed by its first and last coarseTime and its generation (uvarint)
-	chunks []byte
+	offsets []uint32          // in heads: one per series, and the end
+	// heads has the chunks of each series in log order, and the end. They are apart from the data, so that skipping
+	// weeks of chunks does not cost a miss of the CPU's cache for each.
+	heads  []chunkHead
+	chunks []byte // each prefixed by its generation (uvarint)
+}
+
+type chunkHead struct {
+	from, to int32  // see coarseTime
+	offset   uint32 // in segment.chunks
 }
 
 const (
@@ -96,22 +102,21 @@ var segmentBuilders = sync.Pool{New: func() any { return new(segmentBuilder) }}
 type chunkRef struct {
 	of               shardfile.Place
 	gen, row         int64
+	from, to         int32 // see coarseTime
 	page, begin, end uint32
 }
 
 func (g *segmentBuilder) add(p *shardfile.Chunk) {
 	n := g.pageFor(chunkBytes + len(p.Data))
 	begin := len(g.pages[n])
-	page := binary.LittleEndian.AppendUint64(
-		g.pages[n],
-		uint64(coarseTime(p.From))<<32|uint64(uint32(coarseTime(p.To))),
-	)
-	page = chunk.AppendTo(binary.AppendUvarint(page, uint64(p.Gen)), p.Data)
+	page := append(binary.AppendUvarint(g.pages[n], uint64(p.Gen)), p.Data...)
 	g.pages[n] = page
 	g.bytes += len(page) - begin
 	g.times = g.times.Hull(p.Interval)
-	g.refs = append(reserve(g.refs, 1),
-		chunkRef{of: p.Of, gen: p.Gen, row: p.Row, page: uint32(n), begin: uint32(begin), end: uint32(len(page))})
+	g.refs = append(reserve(g.refs, 1), chunkRef{
+		of: p.Of, gen: p.Gen, row: p.Row, from: coarseTime(p.From), to: coarseTime(p.To),
+		page: uint32(n), begin: uint32(begin), end: uint32(len(page)),
+	})
 }
 
 // pageFor returns the number of the page to which so many bytes are appended.
@@ -146,16 +151,20 @@ func (g *segmentBuilder) segment() *segment {
 			series++
 		}
 	}
-	s := &segment{times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0,
-		series+1), chunks: make([]byte, 0, g.bytes)}
+	s := &segment{
+		times: g.times, series: make([]shardfile.Place, 0, series), offsets: make([]uint32, 0, series+1),
+		heads: make([]chunkHead, 0, len(g.refs)+1), chunks: make([]byte, 0, g.bytes),
+	}
 	for i, p := range g.refs {
 		if isFirst(i) {
-			s.series, s.offsets = append(s.series, p.of), append(s.offsets, uint32(len(s.chunks)))
+			s.series, s.offsets = append(s.series, p.of), append(s.offsets, uint32(i))
 		}
+		s.heads = append(s.heads, chunkHead{from: p.from, to: p.to, offset: uint32(len(s.chunks))})
 		workload.Yield(workload.PerSeries) // Nearly all time of this loop is in copies, which Go cannot preempt.
 		s.chunks = append(s.chunks, g.pages[p.page][p.begin:p.end]...)
 	}
-	s.offsets = append(s.offsets, uint32(len(s.chunks)))
+	s.offsets = append(s.offsets, uint32(len(s.heads)))
+	s.heads = append(s.heads, chunkHead{offset: uint32(len(s.chunks))})
 	return s
 }
 
@@ -181,16 +190,17 @@ func (r *Recent) Each(
 		if !found {
 			continue
 		}
-		for rest := s.chunks[s.offsets[i]:s.offsets[i+1]]; len(rest) > 0; {
-			var data []byte
-			times := binary.LittleEndian.Uint64(rest)
-			gen, n := binary.Uvarint(rest[8:])
-			data, rest = chunk.Cut(rest[8+n:])
-			if gen > generation || int32(times>>32) > to || int32(times) < from {
+		for k, end := s.offsets[i], s.offsets[i+1]; k < end; k++ {
+			if s.heads[k].from > to || s.heads[k].to < from {
 				continue
 			}
-			*p = shardfile.Chunk{Of: series, Gen: int64(gen), Row: -int64(len(rest))}
-			if err := p.SetData(data); err != nil {
+			data := s.chunks[s.heads[k].offset:s.heads[k+1].offset]
+			gen, n := binary.Uvarint(data)
+			if gen > generation {
+				continue
+			}
+			*p = shardfile.Chunk{Of: series, Gen: int64(gen), Row: -int64(end - k)}
+			if err := p.SetData(data[n:]); err != nil {
 				return err
 			}
 			if err := use(); err != nil {
