@@ -328,7 +328,7 @@ $(PEER):
 # Prometheus 3, to compare with.
 PROMETHEUS ?= prometheus
 .PHONY: bench
-bench: bench-basic bench-peers bench-shapes bench-refresh bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
+bench: bench-basic bench-peers bench-shapes bench-refresh bench-refresh-aged bench-everyday bench-failover bench-sql ## measure everything in docs/performance.md
 	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
 	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
 
@@ -338,7 +338,11 @@ bench-basic: build $(PEER) # measure single requests beside etcd (apt install et
 
 .PHONY: bench-refresh
 bench-refresh: build $(PEER) # measure new and refreshed dashboards and an SLO rule (the node in 512 MiB needs Docker)
-	$(GO) run ./tests/bench -shapes refresh,refresh-pods,refresh-year,refresh-year-s3 -peer $(PEER) $(BENCH)
+	$(GO) run ./tests/bench -shapes refresh -peer $(PEER) $(BENCH)
+
+.PHONY: bench-refresh-aged
+bench-refresh-aged: build $(PEER) # the same for panels of replaced pods and of an archived year
+	$(GO) run ./tests/bench -shapes refresh-pods,refresh-year,refresh-year-s3 -peer $(PEER) $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) # measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes
