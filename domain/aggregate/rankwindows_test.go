@@ -47,11 +47,11 @@ func rankedWindows(
 	}
 	for r := result.Read(); r.NextGroup(); {
 		for r.NextWindow() {
-			line := r.Tags[0].Value
+			line := []byte(r.Tags[0].Value)
 			for _, v := range r.Values {
-				line += fmt.Sprint(" ", v.Number, v.Null)
+				line = fmt.Append(line, " ", v.Number, v.Null)
 			}
-			lines = append(lines, line)
+			lines = append(lines, string(line))
 		}
 	}
 	return append(lines, fmt.Sprint("truncated ", result.Truncated)), passes
