@@ -40,9 +40,9 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 		find(`The month's queries peak at # / # MiB`))
 
 	const dashboard, pair = `\| (?:1 hour|7 days|30.day)[^|]*\| `, `[\d.]+ / [\d.]+ \| `
-	f("new-and-refreshed-dashboards", ratioRange(find(dashboard+`# / #`)), find(`# / # MiB during the new queries`))
-	f("new-and-refreshed-dashboards", ratioRange(find(dashboard+pair+pair+`# / #`)),
-		find(`# / # MiB during the refreshes`))
+	expect("#new-and-refreshed-dashboards) | " + ratioRange(find(dashboard+`# / #`)) + " | |")
+	expect("#new-and-refreshed-dashboards) | " + ratioRange(find(dashboard+pair+pair+`# / #`)) + " | |")
+	expect(ratioRange(find(`# / # MiB during the (?:new queries|refreshes)`)) + " times the memory.")
 }
 
 // findFigures returns the numbers of all matches of a pattern, in which # stands for a number.
