@@ -35,6 +35,8 @@ func TestRules(t *testing.T) {
 	}
 	u := open(t, p.URL)
 	u.expected = []string{"status of 400", "status of 403", "status of 409"}
+	// Subtests delete this file while a page may still read it, which the console takes for an empty one.
+	u.expected = append(u.expected, "404 (Not Found) "+p.URL+"/rules/console/groups")
 	u.ruleRequest(http.MethodPut, "/rules/blink", blinkingRule) // it runs during the first subtests
 	u.run("a rule is created and deleted", createAndDeleteRule)
 	u.run("the rule of a chart drops ended series, and slow ones are reported", endedAndSlowSeries)
