@@ -267,10 +267,3 @@ func (t *Tokens) Expiries(before time.Time) (list []Expiry) {
 	slices.SortFunc(list, func(a, b Expiry) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Line, b.Line)) })
 	return list
 }
-
-// Count returns the number of valid tokens.
-func (t *Tokens) Count() int {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return len(t.mu.fixed) + len(t.mu.listed)
-}

@@ -36,14 +36,5 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return errors.Join(err, lockedfs.Remove(partial))
 	}
-	return syncDir(filepath.Dir(path))
-}
-
-// syncDir makes the entries of a directory durable.
-func syncDir(path string) error {
-	folder, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("sync a folder: %w", err)
-	}
-	return errors.Join(folder.Sync(), folder.Close())
+	return lockedfs.SyncDir(filepath.Dir(path))
 }

@@ -46,7 +46,7 @@ func (d *Dir) begin() error {
 	if err := lockedfs.WriteFile(filepath.Join(d.path, unfinishedFile), nil, 0o600); err != nil {
 		return fmt.Errorf("mark data directory: %w", err)
 	}
-	return syncDir(d.path)
+	return lockedfs.SyncDir(d.path)
 }
 
 // Finish durably marks a directory from Create as complete.
@@ -54,7 +54,7 @@ func (d *Dir) Finish() error {
 	if err := lockedfs.Remove(filepath.Join(d.path, unfinishedFile)); err != nil {
 		return fmt.Errorf("unmark data directory: %w", err)
 	}
-	return syncDir(d.path)
+	return lockedfs.SyncDir(d.path)
 }
 
 // Discard removes what a restore has written to a directory from Create. The directory stays unfinished until then.
@@ -68,7 +68,7 @@ func (d *Dir) Discard() error {
 			return fmt.Errorf("empty data directory: %w", err)
 		}
 	}
-	if err := syncDir(d.path); err != nil {
+	if err := lockedfs.SyncDir(d.path); err != nil {
 		return fmt.Errorf("sync data directory: %w", err)
 	}
 	return d.remove(unfinishedFile)

@@ -85,7 +85,7 @@ func openAny(path string) (*Dir, error) {
 			"DATA_DIR: %q has a character that DuckDB cannot have in a path: %q; choose another name",
 			path, path[i:i+1])
 	}
-	if err := makeDir(path, syncDir); err != nil {
+	if err := makeDir(path, lockedfs.SyncDir); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	lock, err := lockedfs.OpenFile(filepath.Join(path, lockFile), os.O_CREATE|os.O_RDWR, 0o600)
@@ -161,16 +161,6 @@ func (d *Dir) Close() error {
 	return d.lock.Close()
 }
 
-// syncDir makes the entries of a directory durable.
-func syncDir(path string) (err error) {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, dir.Close()) }()
-	return dir.Sync()
-}
-
 // list returns the names in a directory, and none if it does not exist.
 func list(path string) ([]string, error) {
 	entries, err := os.ReadDir(path)
@@ -189,8 +179,8 @@ func move(from, to string) error {
 	if err := lockedfs.Rename(from, to); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := syncDir(filepath.Dir(to)); err != nil {
+	if err := lockedfs.SyncDir(filepath.Dir(to)); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(from))
+	return lockedfs.SyncDir(filepath.Dir(from))
 }

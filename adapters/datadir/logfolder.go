@@ -58,7 +58,7 @@ func syncFiles(folder string) error {
 	names, err := list(folder)
 	for _, name := range names {
 		path := filepath.Join(folder, name)
-		err = errors.Join(err, lockedfs.Chmod(path, 0o600), syncDir(path))
+		err = errors.Join(err, lockedfs.Chmod(path, 0o600), lockedfs.SyncDir(path))
 	}
-	return errors.Join(err, lockedfs.Chmod(folder, 0o700), syncDir(folder))
+	return errors.Join(err, lockedfs.Chmod(folder, 0o700), lockedfs.SyncDir(folder))
 }

@@ -177,7 +177,7 @@ func (d *Dir) remove(name string) error {
 		if err := lockedfs.Remove(filepath.Join(d.path, file)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove %s: %w", file, err)
 		}
-		if err := syncDir(d.path); err != nil {
+		if err := lockedfs.SyncDir(d.path); err != nil {
 			return fmt.Errorf("sync data directory: %w", err)
 		}
 	}

@@ -30,7 +30,7 @@ var recordFiles = []string{membershipFile, stateFile, metaFile, retentionFile, n
 // Identify begins a new incarnation. The records are copied first, so that a crash leaves no replica without them.
 func (d *Dir) Retire() error {
 	copied := &Dir{path: d.quarantinePath(tmpFolder)}
-	if err := makeDir(copied.path, syncDir); err != nil {
+	if err := makeDir(copied.path, lockedfs.SyncDir); err != nil {
 		return fmt.Errorf("create the quarantine: %w", err)
 	}
 	for _, name := range recordFiles {

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/tests/bench/scrape"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 const day = 24 * time.Hour
@@ -19,11 +19,9 @@ const day = 24 * time.Hour
 // cpuOf returns the CPU time of the process while do runs.
 func cpuOf(b *testing.B, do func()) time.Duration {
 	b.Helper()
-	var before, after syscall.Rusage
-	check(b, syscall.Getrusage(syscall.RUSAGE_SELF, &before))
+	before := cputime.Used(b)
 	do()
-	check(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
-	return time.Duration(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
+	return cputime.Used(b) - before
 }
 
 // loadOf returns days of a shape, from someDay on.

@@ -36,12 +36,6 @@ func (f *Frame) Seal(h Header) []byte {
 	return f.data[start:]
 }
 
-// Len returns an upper bound for the length of the sealed command.
-func (f *Frame) Len() int { return len(f.data) }
-
-// Kind returns the kind of the body.
-func (f *Frame) Kind() Kind { return f.kind }
-
 func (f *Frame) begin(kind Kind) {
 	f.kind, f.forwarded = kind, false
 	if cap(f.data) < headerBytesMax {

@@ -13,8 +13,6 @@ import (
 
 // Limits and defaults of a cluster.
 const (
-	// ReplicationFactorDefault is how many replicas a shard gets where there are that many nodes.
-	ReplicationFactorDefault = 3
 	// ReplicationFactorMax bounds the replication factor.
 	ReplicationFactorMax = 7
 	// MetaMembersMax is how many members the meta group has where there are that many nodes.

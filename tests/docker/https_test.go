@@ -6,17 +6,16 @@ import (
 	"crypto/x509"
 	"io"
 	"log" //nolint:depguard // net/http needs this type for its error log
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
@@ -89,7 +88,11 @@ func startReceiver(t *testing.T, authority *certs.Pair) (url string, bodies <-ch
 // is not empty replaces that of the image. The container is removed when the test ends.
 func (s *stack) startWithWebhook(ctx context.Context, t *testing.T, webhook, bundle string) *node.Client {
 	t.Helper()
-	port := freePort(ctx, t)
+	free, err := fleet.FreeAddress(ctx, "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, port, _ := strings.Cut(free, ":")
 	id := s.do(ctx, t, "docker", "create", "--network", "host", "--env", "BIND_ADDR=127.0.0.1", "--env", "PORT="+port,
 		"--env", "AUTH_TOKEN="+node.Token, "--env", "SHARDS=1", "--env", "ALERT_WEBHOOK_URL="+webhook, s.image)
 	t.Cleanup(func() {
@@ -116,18 +119,4 @@ func (s *stack) startWithWebhook(ctx context.Context, t *testing.T, webhook, bun
 			t.Fatalf("the node is not ready: %+v, %v\n%s", response, err, s.do(ctx, t, "docker", "logs", id))
 		}
 	}
-}
-
-func freePort(ctx context.Context, t *testing.T) string {
-	t.Helper()
-	var config net.ListenConfig
-	l, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address, _ := l.Addr().(*net.TCPAddr)
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return strconv.Itoa(address.Port)
 }

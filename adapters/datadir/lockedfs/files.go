@@ -132,3 +132,13 @@ func CopyFS(directory string, from fs.FS) error {
 	}
 	return os.CopyFS(directory, from)
 }
+
+// SyncDir makes the entries of a directory durable.
+func SyncDir(path string) (err error) {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	return dir.Sync()
+}

@@ -3,11 +3,10 @@ package lineprotocol
 import (
 	"bytes"
 	"fmt"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 const benchSamples = 10_000
@@ -35,16 +34,6 @@ func benchBody(fields, stepNanos int) []byte {
 	return b.Bytes()
 }
 
-// cpu returns the CPU time of the process, since wall-clock time means little on a busy machine.
-func cpu(tb testing.TB) time.Duration {
-	tb.Helper()
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		tb.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
 func BenchmarkDecode(b *testing.B) {
 	for _, c := range []struct{ fields, stepNanos int }{{1, 0}, {10, 0}, {1, 1237}, {10, 1237}} {
 		b.Run(fmt.Sprintf("fields=%d,nanoseconds=%t", c.fields, c.stepNanos > 0), func(b *testing.B) {
@@ -56,7 +45,7 @@ func BenchmarkDecode(b *testing.B) {
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
 			var reader bytes.Reader
-			before := cpu(b)
+			before := cputime.Used(b)
 			for b.Loop() {
 				d.Reset()
 				reader.Reset(body)
@@ -64,7 +53,7 @@ func BenchmarkDecode(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			b.ReportMetric(float64((cpu(b)-before).Nanoseconds())/float64(b.N)/benchSamples, "cpu-ns/sample")
+			b.ReportMetric(float64((cputime.Used(b)-before).Nanoseconds())/float64(b.N)/benchSamples, "cpu-ns/sample")
 		})
 	}
 }
@@ -80,11 +69,11 @@ func BenchmarkDecodeUnknown(b *testing.B) {
 		fmt.Fprintf(&body, " 17225136%02d000000000\n", line%60)
 	}
 	b.ReportAllocs()
-	before := cpu(b)
+	before := cputime.Used(b)
 	for b.Loop() {
 		if _, _, err := newDecoder(b).Decode(bytes.NewReader(body.Bytes()), Options{}); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64((cpu(b)-before).Nanoseconds())/float64(b.N)/benchSamples, "cpu-ns/sample")
+	b.ReportMetric(float64((cputime.Used(b)-before).Nanoseconds())/float64(b.N)/benchSamples, "cpu-ns/sample")
 }

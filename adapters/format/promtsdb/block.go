@@ -101,9 +101,8 @@ func (b *block) Close() (err error) {
 // mapped adapts a memory-mapped file to package index.
 type mapped []byte
 
-func (m mapped) Len() int                           { return len(m) }
-func (m mapped) Range(start, end int) []byte        { return m[start:end] }
-func (m mapped) Sub(start, end int) index.ByteSlice { return m[start:end] }
+func (m mapped) Len() int                    { return len(m) }
+func (m mapped) Range(start, end int) []byte { return m[start:end] }
 
 // callbackError wraps an error from the callback that receives samples.
 type callbackError struct{ error }

@@ -2,6 +2,7 @@
 package retryafter
 
 import (
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -11,8 +12,8 @@ import (
 // server's own clock, and gives a negative pause if it has passed.
 func Parse(header http.Header) time.Duration {
 	text := header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > 0 { // Chat services send fractions.
+		return time.Duration(min(seconds, math.MaxUint32) * float64(time.Second))
 	}
 	until, err := http.ParseTime(text)
 	if err != nil {

@@ -144,18 +144,6 @@ func (c *Of[V]) cost(key string, value V) int64 {
 	return int64(len(key) + c.bytesOf(value) + entryOverheadBytes)
 }
 
-// Len returns the number of entries held; one in both generations of a shard counts twice.
-func (c *Of[V]) Len() int {
-	n := 0
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.RLock()
-		n += len(s.mu.young) + len(s.mu.old)
-		s.mu.RUnlock()
-	}
-	return n
-}
-
 func (c *Of[V]) shard(key []byte) *cacheShard[V] {
 	return &c.shards[c.Hash(key)%shardCount]
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/retryafter"
 	"github.com/raftmetrics/raftmetrics/adapters/secrets"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -58,24 +59,7 @@ func (w *Webhook) statusError(response *http.Response) error {
 	}
 	err := fault.Newf(kind, "webhook_refused", "%s responded with %d %s%s", w.name(), code,
 		http.StatusText(code), excerpt)
-	return err.WithRetryAfter(retryAfter(response.Header))
-}
-
-// retryAfter returns the pause that Retry-After asks for, in seconds or as a date, or 0.
-func retryAfter(h http.Header) time.Duration {
-	value := h.Get("Retry-After")
-	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds > 0 {
-		return time.Duration(min(seconds, retryAfterMax.Seconds()) * float64(time.Second))
-	}
-	until, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	now, err := http.ParseTime(h.Get("Date")) // The receiver's clock may differ from ours.
-	if err != nil {
-		now = time.Now()
-	}
-	return min(max(until.Sub(now), 0), retryAfterMax)
+	return err.WithRetryAfter(min(max(retryafter.Parse(response.Header), 0), retryAfterMax))
 }
 
 // redact removes the parts of the URL that may be secrets from a string.

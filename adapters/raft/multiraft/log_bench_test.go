@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 // echo is a state machine that only counts.
@@ -123,25 +123,15 @@ func BenchmarkWriteOfAllShards(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			var count writes
 			withDisk(b, &count, func(node *multiraft.Node) {
-				before, used := count.Load(), cpuTime(b)
+				before, used := count.Load(), cputime.Used(b)
 				for b.Loop() {
 					write(node)
 				}
 				b.ReportMetric(float64(count.Load()-before)/float64(b.N), "log-writes/op")
-				b.ReportMetric(float64((cpuTime(b)-used).Microseconds())/float64(b.N), "cpu-us/op")
+				b.ReportMetric(float64((cputime.Used(b)-used).Microseconds())/float64(b.N), "cpu-us/op")
 			})
 		})
 	}
-}
-
-// cpuTime returns the CPU time that this process has used.
-func cpuTime(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 func proposeAll(b *testing.B, node *multiraft.Node, writers int) {

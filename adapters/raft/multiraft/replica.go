@@ -203,9 +203,6 @@ func (r *Replica) raftConfig(logger raft.Logger) *raft.Config {
 	}
 }
 
-// ID returns the replica's Raft id.
-func (r *Replica) ID() uint64 { return r.id }
-
 // Status returns the status at the end of the last Step.
 func (r *Replica) Status() Status {
 	voter := r.retired == nil && !r.diverged && slices.Contains(r.confState.GetVoters(), r.id)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/intmath"
 )
 
 // Lengths in microseconds.
@@ -62,7 +64,7 @@ func (p *pushdown) asBucket(n node) (_ bucket, is bool) {
 	if known && !slices.Contains(p.zones, zone) {
 		p.zones = append(p.zones, zone)
 	}
-	b := bucket{width: gcd(gcd(width, hour), offsets)}
+	b := bucket{width: intmath.GCD(intmath.GCD(width, hour), offsets)}
 	if width == day && isLocal {
 		b.daysIn = zone
 	}
@@ -79,7 +81,7 @@ func (p *pushdown) addBucket(b bucket) {
 	} else if p.request.DaysIn != b.daysIn {
 		p.request.DaysIn = ""
 	}
-	p.request.Window = gcd(p.request.Window, b.width)
+	p.request.Window = intmath.GCD(p.request.Window, b.width)
 }
 
 // bucketName returns the name of a called function, without the overload of PostgreSQL's dialect.
@@ -106,7 +108,7 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 		origin, knownOrigin := p.constants.instant(arguments[2])
 		if knownStride && knownOrigin && micros > 0 && micros%second == 0 && origin.floor%second == 0 &&
 			p.isColumn(arguments[1], columnTime) {
-			return arguments[1], gcd(gcd(micros, day), origin.floor%day+day)
+			return arguments[1], intmath.GCD(intmath.GCD(micros, day), origin.floor%day+day)
 		}
 	case len(arguments) == 3 && name == "date_trunc/3":
 		return arguments[1], units[stringOf(arguments[0])]
@@ -119,7 +121,7 @@ func (p *pushdown) bucketOf(n node) (argument node, width int64) {
 		return arguments[1], units[strings.TrimSuffix(strings.ToLower(stringOf(arguments[0])), "s")]
 	case name == "time_bucket":
 		if micros, known := p.constants.interval(arguments[0]); known && micros > 0 && micros%millisecond == 0 {
-			return arguments[1], gcd(micros, day)
+			return arguments[1], intmath.GCD(micros, day)
 		}
 	}
 	return nil, 0
@@ -145,7 +147,7 @@ func (p *pushdown) epochBucketOf(quotient node) (argument node, width int64) {
 	if !known || seconds < 1 || seconds > math.MaxInt32 || seconds != math.Trunc(seconds) {
 		return nil, 0
 	}
-	return argument, gcd(int64(seconds)*second, day)
+	return argument, intmath.GCD(int64(seconds)*second, day)
 }
 
 // alignedInZones reports whether each window that has partials is also a window in the local time of each zone. The
@@ -182,7 +184,7 @@ func formatWidth(format string) (width int64) {
 		if unit == 0 {
 			return 0
 		}
-		width, format = gcd(width, unit), rest[1:]
+		width, format = intmath.GCD(width, unit), rest[1:]
 	}
 }
 
@@ -192,12 +194,4 @@ func stringOf(n node) string {
 		return ""
 	}
 	return n.child(keyValue).text(keyValue)
-}
-
-// gcd returns the greatest common divisor. That of 0 and b is b.
-func gcd(a, b int64) int64 {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
 }

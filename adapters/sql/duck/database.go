@@ -26,9 +26,6 @@ func (d *Database) open() (err error) {
 	return d.defineTableFunctions()
 }
 
-// Close frees the database.
-func (d *Database) Close() { d.close() }
-
 // resetSQL restores the global settings that a statement may change, and replaces the catalog that has its views,
 // macros and types. DuckDB does not detach the catalog that is in use.
 const resetSQL = `SET threads = 1; RESET default_null_order; RESET disabled_optimizers;

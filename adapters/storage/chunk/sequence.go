@@ -5,6 +5,8 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+
+	"github.com/raftmetrics/raftmetrics/domain/intmath"
 )
 
 // sequence describes integers, each of which is its predecessor + step + factor × its residual. All arithmetic wraps
@@ -42,7 +44,7 @@ func sequenceOf(numbers, residuals []int64) (sequence, []int64) {
 		rest := numbers[i+1] - numbers[i] - s.step
 		residuals[i] = rest
 		if factor != 1 && rest != 0 {
-			factor = gcd(uint64(max(rest, -rest)), factor)
+			factor = intmath.GCD(uint64(max(rest, -rest)), factor)
 		}
 	}
 	s.factor = int64(factor)
@@ -52,14 +54,6 @@ func sequenceOf(numbers, residuals []int64) (sequence, []int64) {
 		}
 	}
 	return s, residuals
-}
-
-// gcd returns the greatest common divisor.
-func gcd(a, b uint64) uint64 {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
 }
 
 // appendGroup appends 1 to groupSize residuals.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 const (
@@ -80,16 +80,6 @@ func (l *loader) batch(id shard.ID, tick int) outbound.Columns {
 	return c
 }
 
-// cpu returns the CPU time of this process.
-func cpu(b *testing.B) time.Duration {
-	b.Helper()
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
 // load writes 10 million samples to an empty store, with cuts when the store wants them, and flushes the rest.
 func load(b *testing.B, s *duckdb.Store) {
 	b.Helper()
@@ -109,12 +99,12 @@ func loadSteps(b *testing.B, s *duckdb.Store, step int64) {
 	l.step = step
 	var flushing time.Duration
 	flush := func(id shard.ID, index uint64) {
-		before := cpu(b)
+		before := cputime.Used(b)
 		s.Cut(id, outbound.AppliedState{Index: index})
 		if _, err := s.Flush(ctx, id); err != nil {
 			b.Fatal(err)
 		}
-		flushing += cpu(b) - before
+		flushing += cputime.Used(b) - before
 	}
 	for tick := 0; tick < benchTicks; tick += ticksPerBatch {
 		for id := range shard.ID(benchShards) {
@@ -271,7 +261,7 @@ func runQuery(b *testing.B, s *duckdb.Store, q aggregate.Query) {
 		want = benchTicks
 	}
 	b.ReportAllocs()
-	before := cpu(b)
+	before := cputime.Used(b)
 	for b.Loop() {
 		table, err := s.Partials(context.Background(), all, q)
 		if err != nil {
@@ -287,7 +277,7 @@ func runQuery(b *testing.B, s *duckdb.Store, q aggregate.Query) {
 			b.Fatalf("count=%d, want %d", count, want)
 		}
 	}
-	b.ReportMetric(float64((cpu(b)-before).Microseconds())/1000/float64(b.N), "cpu-ms/op")
+	b.ReportMetric(float64((cputime.Used(b)-before).Microseconds())/1000/float64(b.N), "cpu-ms/op")
 }
 
 // BenchmarkOpenSeries measures opening a shard of 100,000 series.

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 // BenchmarkCompaction writes 10 million samples to one shard in eight flushes, compacts them in place or into a new
@@ -42,12 +43,12 @@ func benchmarkCompaction(b *testing.B, o duckdb.Options) {
 					}
 				}
 			}
-			before := cpu(b)
+			before := cputime.Used(b)
 			s.Cut(0, outbound.AppliedState{Index: flush + 1})
 			if _, err := s.Flush(b.Context(), 0); err != nil {
 				b.Fatal(err)
 			}
-			flushing += cpu(b) - before
+			flushing += cputime.Used(b) - before
 		}
 		compacting += compactAll(b, s)
 		const millions = benchTicks * benchHosts * benchMetrics / 1e6
@@ -62,14 +63,14 @@ func benchmarkCompaction(b *testing.B, o duckdb.Options) {
 // compactAll fully compacts shard 0 and returns the CPU time used.
 func compactAll(b *testing.B, s *duckdb.Store) time.Duration {
 	b.Helper()
-	before := cpu(b)
+	before := cputime.Used(b)
 	for more := true; more; {
 		var err error
 		if more, err = s.Compact(b.Context(), 0, true); err != nil {
 			b.Fatal(err)
 		}
 	}
-	return cpu(b) - before
+	return cputime.Used(b) - before
 }
 
 // BenchmarkCompactionMetrics compacts one shard's part of 2,000 metrics with few series each, as Prometheus sends them:

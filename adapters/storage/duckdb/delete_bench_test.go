@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 // BenchmarkDeleteByLabel deletes the series of one tag, which are nine tenths of their metric's, from the files, and
@@ -64,14 +65,14 @@ func benchmarkDeleteByLabel(b *testing.B, series int, span calendar.TimeRange, e
 			f.must(err)
 		}
 		flush()
-		began := cpu(b)
+		began := cputime.Used(b)
 		_, err = s.Delete(ctx, id, outbound.Deletion{Metric: name, Matchers: matchers, Range: span})
 		f.must(err)
 		_, err = s.RemoveEmptySeries(ctx, id)
 		f.must(err)
-		applied := cpu(b)
+		applied := cputime.Used(b)
 		flush()
-		applying, flushing = applying+(applied-began).Seconds(), flushing+(cpu(b)-applied).Seconds()
+		applying, flushing = applying+(applied-began).Seconds(), flushing+(cputime.Used(b)-applied).Seconds()
 	}
 	b.ReportMetric(applying*1e6/float64(b.N*series), "apply-cpu-µs/series")
 	b.ReportMetric(flushing*1e6/float64(b.N*series), "flush-cpu-µs/series")

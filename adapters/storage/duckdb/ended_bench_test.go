@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 var benchScale = flag.Int("divisor", 1, "divides the numbers of series in BenchmarkEnded and BenchmarkActive")
@@ -96,11 +97,11 @@ func (f *podFleet) add(pods int, day int64) {
 // measure runs a sub-benchmark and reports its CPU time.
 func (f *podFleet) measure(name string, run func()) {
 	f.Run(name, func(b *testing.B) {
-		began := cpu(b)
+		began := cputime.Used(b)
 		for b.Loop() {
 			run()
 		}
-		b.ReportMetric((cpu(b)-began).Seconds()*1000/float64(b.N), "cpu-ms/op")
+		b.ReportMetric((cputime.Used(b)-began).Seconds()*1000/float64(b.N), "cpu-ms/op")
 		var m runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&m)
@@ -191,9 +192,9 @@ func BenchmarkActive(b *testing.B) {
 	f.add(2_000_000/podSeries / *benchScale, 1)
 	f.measure("start", f.restart)
 	labels := f.list(metric.ListingSpec{Kind: metric.ListTagKeys, Since: benchDay})
-	began := cpu(b)
+	began := cputime.Used(b)
 	labels()
-	b.Logf("the first listing builds the index in %v of CPU time", cpu(b)-began)
+	b.Logf("the first listing builds the index in %v of CPU time", cputime.Used(b)-began)
 	f.measure("labels", labels)
 	for _, key := range []string{"namespace", "pod"} {
 		f.measure("values of "+key, f.list(metric.ListingSpec{Kind: metric.ListTagValues, Key: key, Since: benchDay}))

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 // scraped is data as a Prometheus sends it: metrics with a series for each pod, a sample each 15 seconds, flushed
@@ -170,11 +171,11 @@ func BenchmarkFirst(b *testing.B) {
 							for range earlier {
 								q.runQuery(b, i)
 							}
-							before := cpu(b)
+							before := cputime.Used(b)
 							if q.runQuery(b, i) == 0 {
 								b.Fatal("no samples")
 							}
-							spent += cpu(b) - before
+							spent += cputime.Used(b) - before
 							i++
 						}
 						b.ReportMetric(float64(spent.Microseconds())/1000/float64(i), "cpu-ms/op")
@@ -197,7 +198,7 @@ func BenchmarkDashboards(b *testing.B) {
 			var spent time.Duration
 			for b.Loop() {
 				n.store.Forget()
-				before := cpu(b)
+				before := cputime.Used(b)
 				for id := shard.ID(0); refill && id < 8; id++ {
 					if err := n.store.RefillAt(b.Context(), id, math.MaxInt64); err != nil {
 						b.Fatal(err)
@@ -212,7 +213,7 @@ func BenchmarkDashboards(b *testing.B) {
 					})
 				}
 				all.Wait()
-				spent += cpu(b) - before
+				spent += cputime.Used(b) - before
 			}
 			b.ReportMetric(float64(spent.Microseconds())/1000/float64(b.N*viewers*panels), "cpu-ms/panel")
 		})
@@ -232,9 +233,9 @@ func BenchmarkCold(b *testing.B) {
 					b.Fatal(err)
 				}
 				openAll(b, n)
-				before := cpu(b)
+				before := cputime.Used(b)
 				d.samplesOf(b, n.store, 37*i, 1, 96*time.Hour, pods...)
-				spent += cpu(b) - before
+				spent += cputime.Used(b) - before
 			}
 			b.ReportMetric(float64(spent.Microseconds())/1000/float64(b.N), "cpu-ms/op")
 			b.ReportMetric(0, "ns/op")

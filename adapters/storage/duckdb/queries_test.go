@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 // request is a query of the benchmark, as storage gets it.
@@ -184,13 +185,13 @@ func runRequest(b *testing.B, s *duckdb.Store, q request) {
 		q.runQuery(b, s)
 	}
 	b.ReportAllocs()
-	before := cpu(b)
+	before := cputime.Used(b)
 	for b.Loop() {
 		if got := q.runQuery(b, s); got != want {
 			b.Fatalf("%d samples, want %d", got, want)
 		}
 	}
-	b.ReportMetric(float64((cpu(b)-before).Microseconds())/1000/float64(b.N), "cpu-ms/op")
+	b.ReportMetric(float64((cputime.Used(b)-before).Microseconds())/1000/float64(b.N), "cpu-ms/op")
 }
 
 // BenchmarkMinutes runs queries with windows of minutes on 10 million samples, one per second, whose files have minute

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
 )
 
 const second = int64(1_000_000)
@@ -108,12 +109,12 @@ func benchmarkBytes(b *testing.B, of shape) {
 		if err := s.Append(b.Context(), 0, c); err != nil {
 			b.Fatal(err)
 		}
-		before := cpu(b)
+		before := cputime.Used(b)
 		s.Cut(0, outbound.AppliedState{Index: uint64(flush) + 1})
 		if _, err := s.Flush(b.Context(), 0); err != nil {
 			b.Fatal(err)
 		}
-		flushing += cpu(b) - before
+		flushing += cputime.Used(b) - before
 	}
 	compacting := compactAll(b, s)
 	b.ReportMetric(flushing.Seconds()/(samples/1e6), "flush-cpu-s/million")

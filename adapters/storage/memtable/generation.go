@@ -31,9 +31,6 @@ func newGeneration(number uint64) *Generation {
 	return &Generation{first: number, last: number}
 }
 
-// First returns the number of the oldest generation inside.
-func (g *Generation) First() uint64 { return g.first }
-
 // Last returns the number of the newest generation inside.
 func (g *Generation) Last() uint64 { return g.last }
 

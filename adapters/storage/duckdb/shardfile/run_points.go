@@ -1,6 +1,9 @@
 package shardfile
 
-import "github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+import (
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+	"github.com/raftmetrics/raftmetrics/domain/intmath"
+)
 
 // pointWriter writes runs AsPoints.
 //
@@ -58,7 +61,7 @@ func (w *pointWriter) unitFor(times []int64, since int64) int64 {
 	if !isRegular(times) {
 		return unit
 	}
-	w.common = gcd(unit, w.common)
+	w.common = intmath.GCD(unit, w.common)
 	return w.common
 }
 
@@ -81,16 +84,8 @@ func unitOf(times []int64, since int64) int64 {
 	unit := HourMicros
 	for i := 0; i < len(times) && unit > 1; i++ {
 		if rest := (times[i] - since) % unit; rest != 0 {
-			unit = gcd(unit, rest)
+			unit = intmath.GCD(unit, rest)
 		}
 	}
 	return unit
-}
-
-// gcd returns the greatest common divisor.
-func gcd(a, b int64) int64 {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
 }

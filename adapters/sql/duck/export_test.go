@@ -1,0 +1,4 @@
+package duck
+
+// Close frees the database.
+func (d *Database) Close() { d.close() }
