@@ -211,8 +211,10 @@ func TestCanceledFetchFailsNoOtherQuery(t *testing.T) {
 		wg.Go(cancel)
 		f.wantSamples(t, 288)
 	})
-	if _, err := f.all(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v, want it canceled", err)
+	// If only its prefetch was waiting, the canceled query can finish with what the other one has decoded.
+	got, err := f.all(ctx)
+	if isComplete := err == nil && got.Len() == 288; !isComplete && !errors.Is(err, context.Canceled) {
+		t.Errorf("got %d samples and %v, want all or a canceled query", got.Len(), err)
 	}
 	wg.Wait()
 }
