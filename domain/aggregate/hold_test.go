@@ -155,6 +155,11 @@ func TestOpenEndIsWarnedOf(t *testing.T) {
 	f("a daily sender", sampled, ticking(t, "a", -5*now, now/2, now), false)
 	f("one that has missed a sample", sampled, hourly(t, "a", 22.75, 1, 23, 2, 23.5, 3, 23.75, 4), false)
 	f("a heater that reports on change", sampled, hourly(t, "a", 1, 0, 9, 2000), true)
+	week := uptime
+	week.HoldLimit = 7 * 24 * hour
+	f("a timer that holds for a week", week, hourly(t, "a", -23, 1, -11, 0, 1, 1, 13, 0), true)
+	week.Aggregations = energy.Aggregations
+	f("a daily sender that holds for a week", week, ticking(t, "a", -5*now, now/2, now), false)
 	expired, relative := uptime, uptime
 	expired.HoldLimit, relative.EndsNow = hour, true
 	f("a value that has expired", expired, stopped, false)

@@ -18,6 +18,8 @@ const (
 	deliveryMax = metric.Timestamp(6 * time.Minute / time.Microsecond)
 	// frequentReachMax covers the reach of hourly series.
 	frequentReachMax = metric.Timestamp(2 * time.Hour / time.Microsecond)
+	// sampledReachesMax is the longest hold that only bridges missed samples: a week for a daily series.
+	sampledReachesMax = 5
 	// noticeableShare is the least difference that gets warningOpenEnd: the third nine of an uptime.
 	noticeableShare = 0.001
 )
@@ -88,11 +90,16 @@ func (c *computation) isReporting() bool {
 		return false
 	}
 	return slices.ContainsFunc(t.Groups[0].Timeline.Tails, func(tail Tail) bool {
-		isRegular := tail.Grace > 0
-		isFrequent := tail.Reach-tail.At <= frequentReachMax
-		if c.request.HoldLimit == HoldForever { // It is meant for states, which a timer changes regularly too.
-			return tail.isAlive(now) && isRegular && isFrequent
-		}
-		return tail.isAlive(now) && (isRegular || isFrequent)
+		return tail.isAlive(now) && tail.isSampled(c.request.HoldLimit)
 	})
+}
+
+// isSampled tells a series that is sampled from one that is written on change. A timer changes a state regularly too,
+// so a long hold counts as evidence for a state.
+func (t Tail) isSampled(holdLimit int64) bool {
+	isRegular, reach := t.Grace > 0, t.Reach-t.At
+	if reach <= frequentReachMax {
+		return isRegular || holdLimit != HoldForever
+	}
+	return isRegular && holdLimit/sampledReachesMax <= int64(reach)
 }
