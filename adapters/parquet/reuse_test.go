@@ -82,6 +82,8 @@ func TestRepeatedStepsSeeEveryChange(t *testing.T) {
 	repeat(all, 72, 24, 72)
 	f.view.Hidden.Tombstones[0].Range = between(middle.From, middle.From)
 	repeat(all, 72, 71, 72)
+	f.view.Hidden.Tombstones[0].Event = must(metric.NewEventID([]byte("another event")))
+	repeat(all, 72, 72, 72)
 	f.view.Hidden.Tombstones = nil
 
 	noon := (someDay + 1).Start() + metric.Timestamp(12*hourMicros)
@@ -94,6 +96,51 @@ func TestRepeatedStepsSeeEveryChange(t *testing.T) {
 	repeat(all, 36, 6, 72)
 	f.view.Versions = f.view.Versions[:2]
 	repeat(all, 36, 6, 0)
+}
+
+func TestRepeatedStepsSeeTheirSecondPart(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, Options{})
+	f.write(t, someDay, sourceOf(regular("m", someDay, 6), regular("n", someDay, 24)))
+	first := countsSince(someDay, metric.Matchers{}).Parts()[0]
+	second := first
+	second.Metric = named("n")
+	repeat := func(want float64) {
+		t.Helper()
+		q := must(rangefunc.NewQuery(day.Milliseconds(), 1, first, second))
+		for run := range 3 {
+			if got := must(f.ArchivePushdown(t.Context(), f.view, q))[1].Groups[0].Sums[0].High; got != want {
+				t.Fatalf("run %d of %v: %v, want %v", run, second.Function, got, want)
+			}
+		}
+	}
+	repeat(24)
+	midnight := spanOf(someDay).From
+	f.view.Hidden.Tombstones = []archive.Tombstone{{Metric: second.Metric, Range: between(midnight, midnight)}}
+	repeat(23)
+	second.Function = rangefunc.SumOverTime
+	repeat(23 * 24 / 2)
+}
+
+// TestRepeatedStepsKeepTheirTimes has ranges that begin before the retention, and so have the same samples.
+func TestRepeatedStepsKeepTheirTimes(t *testing.T) {
+	t.Parallel()
+	f := threeBlocks(t)
+	f.view.Hidden.Cutoffs = []archive.Cutoffs{{Cutoffs: metric.Cutoffs{Default: (someDay + 1).Start()}}}
+	for _, first := range []archive.Day{someDay, someDay, someDay + 1} {
+		f.wantCounts(t, first, metric.Matchers{}, [3]float64{72, 72, 72})
+	}
+}
+
+func TestRejectedStepsStayRejected(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, Options{})
+	f.write(t, someDay, sourceOf(regular(`m{__temporality__="delta"}`, someDay, 24)))
+	for run := range 3 {
+		if !must(f.ArchivePushdown(t.Context(), f.view, countsSince(someDay, metric.Matchers{})))[0].Rejected {
+			t.Errorf("run %d does not leave a delta series to the engine", run)
+		}
+	}
 }
 
 func TestMovingRangeReadsOnlyItsEnds(t *testing.T) {

@@ -1,10 +1,12 @@
 package duckdb_test
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -102,6 +104,52 @@ func TestLookupServesOnlyItsSeries(t *testing.T) {
 	f("m0", 3)
 	f("m0", 1, `m0{pod="a2"}`)
 	f("m1", 3)
+}
+
+func TestLookupServesOnlyItsTags(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	c := podsAt("a", 1, hour, 2*hour)
+	c.Keys[0] = `m0{__temporality__="delta",pod="a"}`
+	p.append(c)
+	p.evictAll()
+	name, _ := metric.New("m0")
+	aggregateWith := func(detail aggregate.Detail) error {
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Detail: detail})
+		must(t, err)
+		_, err = p.duck.Partials(t.Context(), []shard.ID{0}, q)
+		return err
+	}
+	must(t, aggregateWith(0)) // needs no tags
+	if err := aggregateWith(aggregate.DetailHolds); !errors.Is(err, aggregate.ErrDeltaNotHeld) {
+		t.Errorf("held values: %v, want %v", err, aggregate.ErrDeltaNotHeld)
+	}
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: name})
+	must(t, err)
+	got, err := p.duck.ReadSamples(t.Context(), []shard.ID{0}, q)
+	if err != nil || len(got[0]) != 1 || got[0][0].Series.Tags().Len() != 2 {
+		t.Errorf("samples %v, %v, want a series with both tags", got, err)
+	}
+}
+
+func TestFailedLookupIsNotKept(t *testing.T) {
+	t.Parallel()
+	var fails atomic.Bool
+	p := newPairOf(t, duckdb.Options{}.WithFault(func(statement string) string {
+		if fails.Load() && strings.Contains(statement, ".ended") {
+			return "Invalid Input Error: injected"
+		}
+		return ""
+	}))
+	p.append(podsAt("a", 3, hour, 2*hour))
+	p.evictAll()
+	q := panelAt(t, day, 24)
+	fails.Store(true)
+	if _, err := p.duck.Pushdown(t.Context(), []shard.ID{0}, q); err == nil {
+		t.Fatal("the query has succeeded without its ended series")
+	}
+	fails.Store(false)
+	p.shareRead(q)
 }
 
 // TestLookupSeesChangedSeries repeats an instant selector, whose values come from the lookup itself.
