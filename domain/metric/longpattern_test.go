@@ -70,6 +70,7 @@ func TestPatternBudget(t *testing.T) {
 	f(3, `a\.b\.c\.d\.e\|f|`, 100_000, true)
 	f(1, "(?:a)", 10_000, true)
 	f(1, "(?i)shop-東京|", 10_000, true)
+	f(1, "(?i)[a-z]+-华东-门店-[0-9]+|", 1000, true)
 	f(3000, "web-.*", 1, true)
 	f(64, `(?i)[а-яё\x{4e00}-\x{9fff}]+-\pL+`, 1, true)
 	f(10, `[\pL\pN]{1,255}`, 1, true)
@@ -80,7 +81,9 @@ func TestPatternBudget(t *testing.T) {
 	f(63, `\pL`, 700, false)
 	f(63, `\pL{900}`, 1, false)
 	f(1, `(?i)[B-\x{1E942}]|`, 500, false)
-	f(1, "(?si:[]B-\U0001E942])", 500, false)
+	for _, before := range []string{"]", "^]", `\]`, "[:digit:]"} {
+		f(1, "(?si:["+before+"B-\U0001E942])", 500, false)
+	}
 	f(100_000, "a.", 1, false)
 }
 

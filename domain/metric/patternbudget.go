@@ -79,12 +79,17 @@ var ignoresCase = regexp.MustCompile(`\(\?[msU]*i`)
 // whose case is folded.
 func countWideClasses(pattern string) (ranges, folded int) {
 	const foldedMax = 0x20000 // later characters have no case
-	_, classes, _ := strings.Cut(pattern[:strings.LastIndexByte(pattern, ']')+1], "[")
+	classes, mayBeInClass := pattern[:strings.LastIndexByte(pattern, ']')+1], false
 	for i, r := range classes {
-		if strings.HasPrefix(classes[i:], `\x{`) {
+		switch {
+		case r == '[':
+			mayBeInClass = true
+		case r == ']' && mayBeInClass: // After these characters, it may belong to the class.
+			mayBeInClass = strings.IndexByte(`\[^:`, classes[i-1]) >= 0
+		case strings.HasPrefix(classes[i:], `\x{`):
 			r = foldedMax
 		}
-		if r < utf8.RuneSelf {
+		if r < utf8.RuneSelf || !mayBeInClass {
 			continue
 		}
 		ranges++
