@@ -3,6 +3,7 @@ package rulefiles
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -82,5 +83,9 @@ func invalidRules(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fault.Wrap(err, fault.Invalid, "invalid_rules", err.Error())
+	mistakes := strings.Split(err.Error(), "\n")
+	for i, mistake := range mistakes {
+		mistakes[i] = fault.Shorten(mistake)
+	}
+	return fault.Wrap(err, fault.Invalid, "invalid_rules", strings.Join(mistakes, "\n"))
 }

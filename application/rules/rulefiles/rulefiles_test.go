@@ -84,6 +84,16 @@ func TestSetFileStoresNoInvalidFile(t *testing.T) {
 	}
 }
 
+func TestEachMistakeQuotesAnExcerpt(t *testing.T) {
+	r := newRig(t)
+	huge := errors.New("not a duration: " + strings.Repeat("x", 200_000))
+	r.parser.Check("api/a", gomock.Any()).Return(errors.Join(huge, errors.New("line 7 is wrong"), huge))
+	_, _, err := r.SetFile(t.Context(), "a", []byte("g"))
+	if got := fault.From(err).Message(); len(got) > 5000 || !strings.Contains(got, "line 7 is wrong") {
+		t.Errorf("the message has %d bytes, want excerpts of all three mistakes", len(got))
+	}
+}
+
 // TestReadsAreFenced also shows that stored files are parsed but not checked.
 func TestReadsAreFenced(t *testing.T) {
 	r := newRig(t)
