@@ -105,7 +105,7 @@ func TestStatus(t *testing.T) {
 		t:       t,
 		results: map[string]string{"GET /health": `{"node_id":"a","status":"healthy"}`, "GET /cluster": clusterJSON},
 	}
-	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 2 replicas, samples are kept for 30d
+	const want = `DEGRADED   2 nodes (1 unreachable), 2 shards with 1 to 2 replicas, samples are kept for 30d
 
 NODE  ROLE     STATE        VERSION  ADDRESS  COPIES  LEADS  LAG  DISK FREE  CLOCK
 a     control  alive        v1       a:1           2      1    0    1.5 GiB  -3ms

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -159,11 +160,19 @@ func (r retentionResponse) summary() string {
 	return text
 }
 
-func (s *session) showStatus(h healthResponse, c clusterResponse) error {
-	replicas := 0
+// replicasOfEach returns the number of replicas that each shard has, or their range while some are being added.
+func (c clusterResponse) replicasOfEach() string {
+	fewest, most := math.MaxInt, 0
 	for _, shard := range c.Shards {
-		replicas = max(replicas, len(shard.Replicas))
+		fewest, most = min(fewest, len(shard.Replicas)), max(most, len(shard.Replicas))
 	}
+	if fewest < most {
+		return fmt.Sprintf("%d to %d replicas", fewest, most)
+	}
+	return pluralOf(most, "replica", "replicas")
+}
+
+func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	nodes, unreachable := plural(len(c.Nodes), "node"), 0
 	for _, n := range c.Nodes {
 		if n.State == "silent" {
@@ -175,7 +184,7 @@ func (s *session) showStatus(h healthResponse, c clusterResponse) error {
 	}
 	keeps := c.Retention.summary()
 	if err := s.outf("%s   %s, %s with %s, %s\n", strings.ToUpper(h.Status),
-		nodes, plural(len(c.Shards), "shard"), pluralOf(replicas, "replica", "replicas"), keeps); err != nil {
+		nodes, plural(len(c.Shards), "shard"), c.replicasOfEach(), keeps); err != nil {
 		return err
 	}
 	var others []string
