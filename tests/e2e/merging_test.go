@@ -55,6 +55,8 @@ func merge(p *production, problem string) {
 		p.run(export + "; if bash replace.sh; then false; fi; ssh root@10.0.0.2 test ! -e /var/lib/raftmetrics.old")
 	}
 	p.run("mv whole 10.0.0.2.native")
+	p.write(p.t, "mistyped.sh", substitute(p.t, p.names.Replace(steps[1].typed), "|sales", "|sale"))
+	p.await("! bash mistyped.sh", "sale has no events")
 	for _, step := range steps[1:] {
 		p.typeStep(step)
 	}
