@@ -115,9 +115,15 @@ func (s *stepper) proposeCommand(t *Task) {
 	s.propose(t, proposing, t.command)
 }
 
-// unpark starts the parked tasks that can start after a lane has changed.
+// unpark starts the parked tasks that can start after a lane has changed. A registration ends with its write, so it
+// goes to the newest: under a steady load, the oldest is always about to reach its deadline.
 func (s *stepper) unpark(l *lane) {
-	for (l.session == 0 && l.opening == nil) || (l.session != 0 && !l.full()) {
+	if l.session == 0 && l.opening == nil {
+		if t := l.popNewest(); t != nil {
+			s.start(t)
+		}
+	}
+	for l.session != 0 && !l.full() {
 		t := l.pop()
 		if t == nil {
 			return

@@ -1,6 +1,8 @@
 package ingest
 
 import (
+	"slices"
+
 	"github.com/raftmetrics/raftmetrics/application/command"
 )
 
@@ -62,4 +64,16 @@ func (l *lane) pop() *Task {
 	}
 	l.parked = nil
 	return nil
+}
+
+// popNewest removes and returns the last parked task that is not over, or nil. It forgets those that are over.
+func (l *lane) popNewest() *Task {
+	l.parked = slices.DeleteFunc(l.parked, func(t *Task) bool { return t.state != parked })
+	last := len(l.parked) - 1
+	if last < 0 {
+		return nil
+	}
+	t := l.parked[last]
+	l.parked = slices.Delete(l.parked, last, last+1)
+	return t
 }

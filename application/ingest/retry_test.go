@@ -305,6 +305,38 @@ func TestRegistrationIsHandedOver(t *testing.T) {
 	})
 }
 
+// TestRegistrationOutlastsAnOutage has writes that follow each other faster than a registration takes.
+func TestRegistrationOutlastsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const roundTrip = 600 * time.Millisecond
+		n := newNode(t, 1)
+		back := time.Now().Add(6 * time.Second)
+		n.onPropose(func(ctx context.Context, _ shard.ID, _ []byte, applied bool) error {
+			if applied {
+				return nil
+			}
+			select {
+			case <-time.After(max(time.Until(back), 0) + roundTrip):
+				return nil
+			case <-ctx.Done():
+				return outbound.ErrAmbiguous
+			}
+		})
+		req := inbound.RecordRequest{Observations: observations(t, 1)}
+		var writers sync.WaitGroup
+		for range 200 {
+			sinceBack := time.Since(back)
+			writers.Go(func() {
+				if _, err := n.recorder.Record(t.Context(), req); err != nil && sinceBack >= 0 {
+					t.Errorf("a write %v after the outage: %v", sinceBack, err)
+				}
+			})
+			time.Sleep(roundTrip / 6)
+		}
+		writers.Wait()
+	})
+}
+
 // TestWindowBoundsASession stalls the first command of a session: the others fill the window, and the rest wait for a
 // free slot or fail at their deadline without having been proposed.
 func TestWindowBoundsASession(t *testing.T) {
