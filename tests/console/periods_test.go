@@ -97,6 +97,7 @@ func TestPeriodsAgree(t *testing.T) {
 	}
 	t.Logf("%d numbers", numbers)
 	u.run("the top series are compared with themselves", func(_ *testing.T, u *user) { comparedRanking(u, p) })
+	u.run("bars at fixed steps stay within the range", func(_ *testing.T, u *user) { cutBars(u, p) })
 	u.run("a comparison is chosen, saved and removed", func(_ *testing.T, u *user) { chosenComparison(u, p) })
 }
 
@@ -261,6 +262,32 @@ func comparedRanking(u *user, p *node.Process) {
 		u.wantCSV(search+"&top=1&stack=1", day+"90,1,7,90")
 		u.wantCSV(search+"&view=stat", "a,90,1 b,5,20 c,2,30")
 		u.see("−75 % from 20 a week before")
+	}
+}
+
+// cutBars has a sale in the middle of each hour. The days of its steps begin at 2:00 in Berlin.
+func cutBars(u *user, p *node.Process) {
+	for hour := range 6 * 24 {
+		loadAt(u.t, p, time.Date(2025, 9, 6, hour, 30, 0, 0, time.UTC), "hourly value=1")
+	}
+	for times, want := range map[string]string{
+		"from=2025-09-08&to=2025-09-10":             "2 24 24 22",
+		"from=2025-09-08&to=2025-09-08":             "2 22",
+		"from=2025-09-08T10:30&to=2025-09-08T13:00": "3",
+		"from=2025-09-08&to=2025-09-08&compare=1d":  "2,2 22,22",
+	} {
+		query, err := url.ParseQuery("mode=promql&promql=sum(sum_over_time(hourly[1d]))&style=bars&window=1d" +
+			"&zone=Europe/Berlin&" + times)
+		u.must(err)
+		records, err := u.page.ExploreCSV(u.node, query)
+		u.must(err)
+		var bars []string
+		for _, row := range records[1:] {
+			bars = append(bars, strings.Join(row[1:], ","))
+		}
+		if got := strings.Join(bars, " "); got != want {
+			u.t.Errorf("%s: bars %s, want %s", times, got, want)
+		}
 	}
 }
 

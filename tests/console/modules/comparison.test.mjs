@@ -27,8 +27,11 @@ test("a day that has not ended is compared with the same part of the earlier one
     assert.equal(query.promql, promql);
   };
   f("from=today", "10-26T00:00+02:00", "m[13h]");
-  f("from=today&to=today", "10-26T00:00+02:00", "m[25h]");
+  f("from=today&to=today", "10-26T00:00+02:00", "m[13h]");
   f("span=12h", "10-26T01:00+02:00", "m[12h]");
+
+  const today = read("mode=promql&promql=m[$__range]&view=stat&from=today&to=today");
+  assert.match(decodeURIComponent(sourceOf(today).requests(today)[0].path), /query=m\[12h\]&/);
 });
 
 test("values keep their time of day, and no two share one", () => {

@@ -7,7 +7,7 @@ import { significant, tokenize } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { hasBars } from "./look.js";
 import { growsWithWindow } from "./queryanalysis.js";
-import { range } from "./range.js";
+import { isRelative, range } from "./range.js";
 import { fillVariables, promDuration, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {{ kind: string, text: string }} Token */
@@ -69,6 +69,7 @@ export function asBars(all, query, analysis) {
   const additive = hasTotal(query.promql) && period === undefined;
   const summable = additive && (growsWithWindow(analysis) || analysis?.totalRanges?.includes(step / units.s));
   const partial = period === undefined && until % step !== 0 ? [startOf(until)] : [];
+  if (firstBarOf(query, until, analysis) !== undefined) partial.unshift(startOf(from));
   return all.filter(({ points }) => (points.at(-1)?.[0] ?? Infinity) > from).map((one) => ({
     ...one, step, width: step, period, until, partial, additive, summable,
     points: one.points.filter(([time]) => time > from).map(([time, value]) => [startOf(time), value]),
@@ -91,6 +92,25 @@ function spellsOutStep(tokens, step) {
   const isPerSecond = tokens.some(({ kind, text }) => kind === "function" && /^(i?rate|deriv)$/.test(text));
   const lengths = (isPerSecond ? [units.s] : Object.values(units)).map((unit) => step / unit);
   return [...factors, factors.reduce((a, b) => a * b)].some((n) => lengths.includes(n));
+}
+
+/**
+ * firstBarOf returns the expression and the time for the first bar of a total, if the time range begins within its
+ * step. A whole step would count what happened before. A relative start such as -7d is arbitrary, and cuts nothing.
+ * @param {Query} query
+ * @param {number} end of the chart
+ * @param {import("./sources/source.js").Analysis} [analysis]
+ */
+export function firstBarOf(query, end, analysis) {
+  const { from } = range(query);
+  const step = widthOf(windowOf(query));
+  const isCut = hasBars(query) && from % step !== 0 && !isRelative(query);
+  if (!isCut || !hasTotal(query.promql) || barPeriodOf(query) !== undefined || analysis?.usesStartOrEnd) {
+    return undefined;
+  }
+  const time = Math.min(Math.ceil(from / step) * step, end);
+  const expr = lastBarOf(query, time - from + 1); // A range of PromQL excludes its start.
+  return expr === undefined ? undefined : { expr, time };
 }
 
 /**

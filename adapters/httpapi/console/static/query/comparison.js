@@ -6,7 +6,7 @@ import { milliseconds, units } from "../base/format.js";
 import { shownAt, whenShown } from "../base/zone.js";
 import { hasWindows } from "./languages.js";
 import { elapsedEnd, isRelative, range, resolved } from "./range.js";
-import { fillVariables, rangeVariables, widthOf, windowOf } from "./windows.js";
+import { fillVariables, rangeEndOf, rangeVariables, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {(time: number) => number} Shift */
 
@@ -95,10 +95,10 @@ export function earlierOf(query) {
   const { back, forward } = shiftsOf(query);
   const { from, to } = range(query);
   const keepsLength = query.view !== "" && isRelative(query); // as "the last hour" does
-  const whole = { from: keepsLength ? back(to) - (to - from) : back(from), to: back(to) };
-  const end = back(elapsedEnd(query));
-  const promql = query.promql.replace(rangeVariables, (variable) => fillVariables(variable, resolved(query, whole)));
+  const start = keepsLength ? back(to) - (to - from) : back(from);
+  const until = (/** @type {number} */ end) => resolved(query, { from: start, to: back(end) });
+  const promql = query.promql.replace(rangeVariables, (variable) => fillVariables(variable, until(rangeEndOf(query))));
   const window = windowOf(query);
-  const earlier = { ...resolved(query, { ...whole, to: end }), promql, window, commonWindow: window };
+  const earlier = { ...until(elapsedEnd(query)), promql, window, commonWindow: window };
   return { query: earlier, forward: cached(forward) };
 }

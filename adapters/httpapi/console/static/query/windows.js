@@ -4,9 +4,9 @@ import { isLocal, monthsIn } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { significant, tokenize } from "../promql/lexer.js";
-import { followsWindows, hasWindows, languageOf } from "./languages.js";
+import { coversRange, followsWindows, hasWindows, languageOf } from "./languages.js";
 import { hasBars } from "./look.js";
-import { range } from "./range.js";
+import { elapsedEnd, range } from "./range.js";
 
 export const windows = "1s 5s 10s 15s 30s 1m 2m 5m 10m 15m 30m 1h 2h 6h 12h 1d 1w".split(" ");
 // calendar are the windows that follow the calendar of the time zone in use, as the axis does, with their usual days.
@@ -69,14 +69,21 @@ export function promDuration(ms) {
 // rangeVariables matches the variables for the length of the time range.
 export const rangeVariables = /\$\{__range(_ms|_s)?\}|\$__range(_ms|_s)?\b/g;
 
+// rangeEndOf returns the end of $__range. A stat of today is evaluated now, so a whole day would include yesterday.
+export function rangeEndOf(query) {
+  const endsNow = query.mode === "promql" && query.view !== "" && !coversRange(query);
+  return endsNow ? elapsedEnd(query) : range(query).to;
+}
+
 // fillVariables replaces Grafana's variables for time in text. $__rate_interval is defined as there: long enough for
 // four samples, and for consecutive steps to overlap by one, so that no increase is missed.
 // $__window is the part of a step that is covered by the time range.
 export function fillVariables(text, query, { step = widthOf(windowOf(query)), covered = step } = {}) {
-  const { from, to } = range(query);
+  const { from } = range(query);
   const interval = Math.max(query.spacing.interval, milliseconds(query.scrape) || 0) || assumedInterval;
   const values = {
-    interval: step, rate_interval: Math.max(step + interval, 4 * interval), range: to - from, window: covered,
+    interval: step, rate_interval: Math.max(step + interval, 4 * interval), window: covered,
+    range: rangeEndOf(query) - from,
   };
   const variable = /\$(\{)?__(rate_interval|interval|range|window)(_ms|_s)?\b(\})?/g;
   return text.replace(variable, (_, open, name, unit, close = "") => {

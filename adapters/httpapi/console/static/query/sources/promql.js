@@ -4,7 +4,7 @@
 import { request, url } from "../../base/api.js";
 import { runsMax, runsOf, windowAt, windowsMax } from "../../base/calendar.js";
 import { counted } from "../../base/format.js";
-import { asBars, lastBarOf } from "../bars.js";
+import { asBars, firstBarOf, lastBarOf } from "../bars.js";
 import { formCaveats, translationCaveats } from "../caveats.js";
 import { isAcrossSeries } from "../functions.js";
 import { followsWindows } from "../languages.js";
@@ -162,19 +162,25 @@ const closingStep = (time, step) => ((time + 1) % step === 0 ? time + 1 : time);
 
 /**
  * stepRequests evaluates at multiples of the step, so that a refresh changes no earlier value, and once more at the
- * end of the range.
+ * end of the range. A first bar that the range cuts has its own request.
  * @param {Query} query
  * @param {import("./source.js").Analysis} [analysis]
  */
 function stepRequests(query, analysis) {
   const step = widthOf(windowOf(query));
   const end = hasBars(query) ? closingStep(endOf(query), step) : endOf(query);
-  const steps = rangeRequest(query, expand(query), { start: Math.floor(range(query).from / step) * step, end, step });
-  if (end % step === 0 || analysis?.usesStartOrEnd) return [steps]; // a second request has another start and end
+  const at = (/** @type {string} */ expr, /** @type {number} */ time) =>
+    rangeRequest(query, expr, { start: time, end: time, step });
+  const first = firstBarOf(query, end, analysis);
+  const steps = first === undefined ? [] : [at(first.expr, first.time)];
+  if (first?.time === end) return steps;
+  const start = first === undefined ? Math.floor(range(query).from / step) * step : first.time + step;
+  if (start <= end) steps.push(rangeRequest(query, expand(query), { start, end, step }));
+  if (end % step === 0 || analysis?.usesStartOrEnd) return steps; // a second request has another start and end
   // A whole step would overlap the one before, and count its samples twice.
   const lastStep = promql.addsOverTime(query, analysis) && !reducerOf(query) ? end % step : step;
   const last = hasBars(query) ? lastBarOf(query, end % step) : expand(query, { step: lastStep });
-  return last === undefined ? [steps] : [steps, rangeRequest(query, last, { start: end, end, step })];
+  return last === undefined ? steps : [...steps, at(last, end)];
 }
 
 /**
