@@ -235,6 +235,9 @@ func TestVoteSurvivesACrash(t *testing.T) {
 	leader := c.leader()
 	c.commitWithout(leader)
 	others := c.others(leader)
+	// A rival of the leader has voted for itself, and so abstains after a restart.
+	i := slices.IndexFunc(others, func(m *member) bool { return m.core.hardState.vote == leader.id })
+	others[0], others[i] = others[i], others[0]
 	voter, outdated, first, second := others[0], others[1], others[2], others[3]
 	status := leader.core.Status()
 	var granted, rejected []uint64
