@@ -176,7 +176,7 @@ func (s *site) newAlarm() *alarm {
 	s.t.Cleanup(server.Close)
 	rules := s.writeFile("rules.yml", "groups: [{name: g, rules: [{alert: Hot, expr: max(hot) > 0}]}]")
 	config := s.writeFile("prometheus.yml", fmt.Sprintf(`
-global: {scrape_interval: 5s, evaluation_interval: 5s}
+global: {scrape_interval: 5s, evaluation_interval: 15s}
 rule_files: [%q]
 scrape_configs: [{job_name: site, static_configs: [{targets: [%q]}]}]`, rules, listener.Addr()))
 	for _, m := range s.machines {
