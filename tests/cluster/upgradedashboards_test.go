@@ -53,6 +53,7 @@ func TestUpgradeKeepsComparisons(t *testing.T) {
 		path      = "/dashboards/compared"
 		variables = `"variables":[{"name":"host","label":"instance","match":""}]`
 	)
+	n.with(*releaseFlag, func() {}) // A new directory gets the format level of the version that creates it.
 	var stored string
 	n.with(nodetest.Binary(), func() {
 		stored = n.do(http.StatusOK, http.MethodPut, path,
