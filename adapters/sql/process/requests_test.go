@@ -2,12 +2,20 @@ package process_test
 
 import (
 	"fmt"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 )
+
+// poolsKeepBuffers is false under the race detector, where sync.Pool drops a quarter of them.
+func poolsKeepBuffers() bool {
+	info, ok := debug.ReadBuildInfo()
+	return !ok || !slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+}
 
 func TestComputedArgumentsAreBounded(t *testing.T) {
 	f := func(text, want string) {
@@ -18,7 +26,7 @@ func TestComputedArgumentsAreBounded(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 		}
-		if !strings.Contains(got, want) || len(got) > 4<<10 || allocated > 48<<20 {
+		if !strings.Contains(got, want) || len(got) > 4<<10 || (allocated > 48<<20 && poolsKeepBuffers()) {
 			t.Errorf("%.100s: %.200s in %d bytes after %d MiB, want %q", text, got, len(got), allocated>>20, want)
 		}
 	}
