@@ -98,6 +98,21 @@ func TestRepeatedStepsSeeEveryChange(t *testing.T) {
 	repeat(all, 36, 6, 0)
 }
 
+func TestRepeatedStepsSeeTheKindOfADeletion(t *testing.T) {
+	t.Parallel()
+	f := threeBlocks(t)
+	midnight := spanOf(someDay + 15).From
+	deletion := archive.Tombstone{Metric: named("m"), Range: between(midnight, midnight)}
+	for _, deletion.WholeRecords = range []bool{false, true} {
+		f.view.Hidden.Tombstones = []archive.Tombstone{deletion}
+		for run := range 3 {
+			if read := f.wantCounts(t, someDay, metric.Matchers{}, [3]float64{72, 70, 72}); (read > 0) != (run < 2) {
+				t.Errorf("run %d with %+v has read %d samples", run, deletion, read)
+			}
+		}
+	}
+}
+
 func TestRepeatedStepsSeeTheirSecondPart(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, Options{})
