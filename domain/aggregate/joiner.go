@@ -74,6 +74,8 @@ type joined struct {
 	led  bool
 	// hasSequel says that a table has had both a sample and the Sequel, so that no nextQuery is needed.
 	hasSequel bool
+	// endsEmpty says that the last table with the series has had no sample of it. An earlier one may have.
+	endsEmpty bool
 }
 
 // NewJoiner returns an empty joiner for the table of q.
@@ -111,6 +113,7 @@ func (j *Joiner) seriesOf(e Edge) (s *joined, isNew bool) {
 func (j *Joiner) extend(e Edge) error {
 	s, isNew := j.seriesOf(e)
 	s.hasSequel = s.hasSequel || (e.Continues && !e.IsEmpty)
+	s.endsEmpty = e.IsEmpty
 	if isNew {
 		return j.builder.err
 	}

@@ -222,7 +222,7 @@ func (j *Joiner) lacksSequel(s *joined) bool {
 		return false
 	case e.Continues:
 		return j.searched < e.Next.At
-	case s.IsEmpty: // Its shard has found no earlier sample, and so has not searched for a later one.
+	case s.endsEmpty: // Its shard has found no earlier sample, and so has not searched for a later one.
 		return j.searched < metric.TimestampMax
 	}
 	return j.searched < now && e.tail().isAlive(now)

@@ -107,6 +107,37 @@ func TestRateAcrossGapFromArchive(t *testing.T) {
 	f(18, 2, 0)
 }
 
+// TestRateAcrossGapBeforeTheSeriesEnds has a meter that is offline from an archived day of the range until after its
+// end. Its newest sample does not count, and so does not show that it has returned.
+func TestRateAcrossGapBeforeTheSeriesEnds(t *testing.T) {
+	t.Parallel()
+	f := func(newest float64, where aggregate.Where) {
+		t.Helper()
+		samples := []sample{{"m", since(18).From(), newest}}
+		for _, day := range []archive.Day{3, 4, 5, 16, 17} {
+			samples = append(samples, sample{"m", since(day).From(), float64(day) * 86400})
+		}
+		for day := range archive.Day(days) {
+			samples = append(samples, sample{`m{h="steady"}`, since(day).From(), float64(day) * 86400})
+		}
+		w := newWorld(t.Context(), samples, 10, 2)
+		w.drop(t.Context(), 10)
+		q := must(aggregate.NewQuery(aggregate.QuerySpec{
+			Metric: name, Range: calendar.Between(since(4).From(), since(12).From()-1), Where: where,
+		}))
+		request := aggregate.Request{
+			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Rate}, Now: since(days).From(),
+		}
+		result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: request}))
+		defer result.Release()
+		if r := result.Read(); !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != 2 {
+			t.Errorf("with the newest value %v: %v, want a rate of 2", newest, r.Values)
+		}
+	}
+	f(metric.StaleMarker, aggregate.Where{})
+	f(0, must(aggregate.NewWhere(aggregate.Greater, 0)))
+}
+
 type unlimited struct{}
 
 func (unlimited) Take(int64) error { return nil }
