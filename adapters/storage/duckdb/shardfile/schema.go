@@ -123,6 +123,12 @@ func Detach(ctx context.Context, c *engine.Conn, database string) error {
 // Checkpoint writes all committed changes into the file itself. It is a forced one, which waits for short locks such as
 // those of pragma_database_size on all files; a plain one would fail then. Neither disturbs other transactions.
 func Checkpoint(ctx context.Context, c *engine.Conn, database string) error {
+	// A commit with an UPDATE or a change of the catalog keeps its lock for older reads. If the last of them ends during
+	// the commit's own checkpoint, DuckDB 1.5.6 releases the lock only at the end of the file's next transaction. A forced
+	// checkpoint lets none begin, and would wait forever. This statement is such a transaction, and changes nothing.
+	if err := c.Exec(ctx, "DROP VIEW IF EXISTS "+database+".never_created"); err != nil {
+		return err
+	}
 	return c.Exec(ctx, "FORCE CHECKPOINT "+database)
 }
 
