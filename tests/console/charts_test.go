@@ -245,11 +245,14 @@ func constantsAreFlat(t *testing.T, u *user) {
 
 func tabsAgree(t *testing.T, u *user) {
 	t.Helper()
-	wholeMinutes := fmt.Sprintf("from=%d&to=-2m", time.Now().Add(-17*time.Minute).Truncate(time.Minute).Unix())
+	// SQL reads the exact range, so its first and last windows are partial in any other.
+	from := time.Now().Add(-17 * time.Minute).Truncate(time.Minute)
+	wholeMinutes := fmt.Sprintf("from=%d&to=%d", from.Unix(), from.Add(15*time.Minute-time.Second).Unix())
+	u.wantFlat("span=15m&metric=minutely_total&agg=increase", "promql", 180, 2)
+	u.wantFlat(wholeMinutes+"&metric=minutely_total&agg=increase", "sql", 180, 0)
 	for _, mode := range []string{"promql", "sql"} {
 		u.wantFlat("span=1d&metric=hourly&agg=series_sum", mode, 120, 0)
 		u.wantFlat("span=15m&metric=minutely_total&agg=series_rate&by=instance", mode, 1, 0.01)
-		u.wantFlat("span=15m&metric=minutely_total&agg=increase", mode, 180, 2)
 		u.wantFlat(wholeMinutes+"&metric=minutely&filter=instance!%3Dh2&agg=max&by=job", mode, 90, 0)
 	}
 	u.visit("#/explore?metric=minutely&agg=series_sum&span=15m")
