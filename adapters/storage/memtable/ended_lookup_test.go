@@ -65,7 +65,8 @@ func (p *replacedPods) view(t *testing.T, from, to metric.Timestamp, needs memta
 		t.Fatal(err)
 	}
 	needs.Cache, needs.EvictedBytes = p, 1<<20
-	v, err := p.table.View(t.Context(), mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "m"), Range: times}), needs)
+	q := mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "m"), Range: times})
+	v, err := p.table.View(t.Context(), q, needs)
 	if err != nil {
 		t.Fatalf("View: %v", err)
 	}
