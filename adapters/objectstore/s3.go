@@ -83,11 +83,11 @@ func newClient(options Options) (*minio.Core, error) {
 		return nil, fmt.Errorf("make the transport for S3: %w", err)
 	}
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // Queries fetch in bursts, and handshakes take round trips.
+	transport.ExpectContinueTimeout = continueTimeout
+	watched := stallTransport{next: transport, timeout: options.StallTimeout}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: options.Region, MaxRetries: requestAttempts,
-		Transport: throttleTransport{
-			next: stallTransport{next: transport, timeout: options.StallTimeout}, timeout: options.StallTimeout,
-		},
+		Transport: throttleTransport{next: continueTransport{next: watched}, timeout: options.StallTimeout},
 	})
 	if err != nil {
 		return nil, invalidURL("AWS_ENDPOINT_URL has no valid host; %s", expected)
