@@ -1,9 +1,7 @@
 package objectstore
 
 import (
-	"context"
 	"net/http"
-	"sync/atomic"
 	"time"
 )
 
@@ -15,26 +13,19 @@ const continueTimeout = time.Second
 // attempts do not ask, which would cost every upload a round trip.
 type continueTransport struct{ next http.RoundTripper }
 
-type wasCutKey struct{}
-
-// withAttempts returns the context for all attempts of one PUT.
-func withAttempts(ctx context.Context) context.Context {
-	return context.WithValue(ctx, wasCutKey{}, new(atomic.Bool))
-}
-
 // RoundTrip implements http.RoundTripper.
 func (t continueTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	wasCut, isTracked := request.Context().Value(wasCutKey{}).(*atomic.Bool)
-	if !isTracked || request.Method != http.MethodPut {
+	put := putOf(request)
+	if put == nil {
 		return t.next.RoundTrip(request)
 	}
-	if wasCut.Load() {
+	if put.wasCut.Load() {
 		request = request.Clone(request.Context())
 		request.Header.Set("Expect", "100-continue")
 	}
 	response, err := t.next.RoundTrip(request)
 	if err != nil {
-		wasCut.Store(true)
+		put.wasCut.Store(true)
 	}
 	return response, err
 }

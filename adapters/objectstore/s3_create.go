@@ -150,7 +150,7 @@ func contentMD5(content []byte) string {
 }
 
 func (u *upload) put(ctx context.Context, content []byte, options minio.PutObjectOptions) error {
-	_, err := u.store.client.PutObject(withContent(withAttempts(ctx), content), u.store.name, u.key,
+	_, err := u.store.client.PutObject(withContent(ctx, content), u.store.name, u.key,
 		bytes.NewReader(content), int64(len(content)), contentMD5(content), "", options)
 	return err
 }
@@ -169,8 +169,8 @@ func (u *upload) putPart(ctx context.Context, content []byte) (err error) {
 			return b.failed(ctx, "write", u.name, err)
 		}
 	}
-	part, err := b.client.PutObjectPart(withContent(withAttempts(ctx), content), b.name, u.key, u.id,
-		len(u.parts)+1, bytes.NewReader(content), int64(len(content)),
+	part, err := b.client.PutObjectPart(withContent(ctx, content), b.name, u.key, u.id, len(u.parts)+1,
+		bytes.NewReader(content), int64(len(content)),
 		minio.PutObjectPartOptions{Md5Base64: contentMD5(content), DisableContentSha256: true})
 	if err != nil {
 		return b.failed(ctx, "write", u.name, err)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -86,11 +87,26 @@ func (f failingBody) Read([]byte) (int, error) { return 0, f.cause }
 // Close implements io.Closer.
 func (failingBody) Close() error { return nil }
 
-type contentKey struct{}
+// putState is what the attempts of one PUT share.
+type putState struct {
+	content []byte
+	wasCut  atomic.Bool // see continueTransport
+}
+
+type putKey struct{}
 
 // withContent names the body of a PUT, so that it can be repeated without a copy.
 func withContent(ctx context.Context, content []byte) context.Context {
-	return context.WithValue(ctx, contentKey{}, content)
+	return context.WithValue(ctx, putKey{}, &putState{content: content})
+}
+
+// putOf returns the state of a PUT with the context of withContent, or else nil.
+func putOf(request *http.Request) *putState {
+	if request.Method != http.MethodPut {
+		return nil
+	}
+	put, _ := request.Context().Value(putKey{}).(*putState)
+	return put
 }
 
 // contentOf returns the body of a request, and closes it.
@@ -99,9 +115,8 @@ func contentOf(request *http.Request) ([]byte, error) {
 		return nil, nil
 	}
 	defer func() { _ = request.Body.Close() }() // in memory
-	content, named := request.Context().Value(contentKey{}).([]byte)
-	if named && request.Method == http.MethodPut && request.ContentLength == int64(len(content)) {
-		return content, nil
+	if put := putOf(request); put != nil && request.ContentLength == int64(len(put.content)) {
+		return put.content, nil
 	}
 	return io.ReadAll(request.Body)
 }
