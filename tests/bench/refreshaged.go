@@ -19,7 +19,10 @@ import (
 func (t *refreshTrial) chooseAgedData(shape string, end time.Time) (_ phase, err error) {
 	if shape == podsShape {
 		pods := aged.NewPods(t.seed, end, t.scale)
-		t.incoming, t.truth, t.dashboards = pods, pods.Source(), month.PodCharts
+		t.incoming, t.truth, t.dashboards = pods, pods.Source(), slices.Clone(month.PodCharts)
+		if t.scale > 1 { // One pod's rates then have few samples, and VictoriaMetrics also takes the one before them.
+			t.dashboards[0].OfPeer = month.Rough
+		}
 		return phase{"ending", t.awaitEvicted}, nil
 	}
 	hosts := aged.NewHosts(t.seed, end, t.scale)

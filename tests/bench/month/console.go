@@ -55,7 +55,7 @@ var (
 	PodCharts = []Dashboard{
 		{"one pod, 2 days", 2 * day, 30 * time.Minute, []string{
 			`sum(rate(container_cpu_usage_seconds_total{pod="app-0-0"}[$__rate_interval]))`,
-		}, Rough}, // At a larger scale, each rate has only a few samples of one series.
+		}, Similar},
 		{"all pods, 7 days", 7 * day, 30 * time.Minute, []string{podsByNamespace}, Similar},
 		{"all pods, 30 days", Span, 2 * time.Hour, []string{podsByNamespace}, Similar},
 	}
