@@ -8,7 +8,7 @@ import { read } from "../../../adapters/httpapi/console/static/query/query.js";
 
 let steady = performance.now();
 let wall = Date.now();
-performance.now = () => steady;
+Object.defineProperty(performance, "now", { value: () => steady }); // read-only in Node.js 18
 Date.now = () => wall;
 clock();
 
