@@ -23,11 +23,13 @@ func (a ahead) hasEvaluated(key string, at time.Time) bool {
 }
 
 // hasReached reports whether that is so for all of its rules.
-func (a ahead) hasReached(at time.Time) bool { return len(a.plan.keys) == 0 || !at.After(a.state.last) }
+func (a ahead) hasReached(at time.Time) bool {
+	return a.plan != nil && (len(a.plan.keys) == 0 || !at.After(a.state.last))
+}
 
 // adopt takes the place of apply for a rule that is ahead.
 func (v *evaluation) adopt(i int) {
-	a, key := &v.postponement.ahead, v.plan.keys[i]
+	a, key := &v.ahead, v.plan.keys[i]
 	v.after.alerts[key] = a.state.alerts[key]
 	v.after.series[key] = a.state.series[key]
 	v.after.streak[key] = a.state.streak[key]
@@ -37,13 +39,13 @@ func (v *evaluation) adopt(i int) {
 
 // isAhead reports whether the rule with index i needs no evaluation.
 func (v *evaluation) isAhead(i int) bool {
-	return v.postponement.ahead.hasEvaluated(v.plan.keys[i], v.after.last)
+	return v.ahead.hasEvaluated(v.plan.keys[i], v.after.last)
 }
 
 // evaluateAhead runs the evaluations of these rules that are due. It starts none after a second, so that a long catch-up
 // leaves time for notifications.
 func (gr *groupRunner) evaluateAhead(ctx context.Context, now time.Time) error {
-	a := &gr.postponement.ahead
+	a := &gr.ahead
 	if a.plan == nil || a.state.last.Before(gr.state.last) {
 		*a = ahead{plan: gr.independentPlan(), state: gr.state}
 	}
@@ -68,7 +70,7 @@ func (gr *groupRunner) independentPlan() *plan {
 	g.Rules = nil
 	var keys []string
 	for i, r := range gr.plan.group.Rules {
-		if gr.postponement.survey.dependenceOf(i) == independent {
+		if gr.survey.dependenceOf(i) == independent {
 			g.Rules = append(g.Rules, r)
 			keys = append(keys, gr.plan.keys[i])
 		}

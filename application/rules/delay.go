@@ -12,7 +12,7 @@ import (
 
 // noteDelay records that an outage has delayed the next evaluation until now. A catch-up does so once a second.
 func (gr *groupRunner) noteDelay(ctx context.Context, now time.Time) error {
-	d := &gr.postponement.delay
+	d := &gr.delay
 	if !hasAlerts(&gr.plan.group) || now.Sub(d.Until).Abs() < recheckInterval {
 		return nil
 	}
@@ -31,6 +31,6 @@ func (gr *groupRunner) restoreDelay(ctx context.Context, last, now time.Time) er
 	to := metric.Timestamp(now.Add(aheadMax).UnixMicro())
 	return gr.read(ctx, delayTagsOf(gr.key), rule.StateName, true, from, to, func(s rawdata.Series) {
 		until, began := newestOf(s)
-		gr.postponement.delay = hold.Delay{From: time.UnixMicro(int64(began)), Until: until.Time()}
+		gr.delay = hold.Delay{From: time.UnixMicro(int64(began)), Until: until.Time()}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -18,6 +19,8 @@ type survey struct {
 	rules   []dependence
 	pushed  []rule.Input // the distinct inputs that select pushed series
 	awaited []rule.Input // those that may still lack samples
+
+	nextPoll time.Duration // monotonic
 }
 
 // dependence is how a rule depends on clients. Greater values wait for more.

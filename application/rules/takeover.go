@@ -13,6 +13,48 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
+// takeOver reads the state with which this node takes the group over.
+func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) error {
+	state, err := gr.restore(ctx, now)
+	if err != nil {
+		return err
+	}
+	gr.state = state
+	gr.detector.TakeOver(gr.savedOutage, state.last, gr.config.Clock.Now(), gr.config.Clock.Monotonic()-gr.began)
+	gr.publish(nil)
+	gr.progress.advance(gr.config.Clock.Monotonic())
+	gr.scheduleStale()
+	return nil
+}
+
+// restore returns the state after the last evaluation, and fills the term with what its owner has saved.
+func (gr *groupRunner) restore(ctx context.Context, now time.Time) (*State, error) {
+	if err := gr.deleteFuture(ctx, now); err != nil {
+		return nil, err
+	}
+	last, err := gr.lastEvaluation(ctx, gr.key, now)
+	if err != nil {
+		return nil, err
+	}
+	if last.IsZero() { // a new group starts immediately
+		return &State{last: gr.plan.group.Slot(now).Add(-gr.plan.group.Interval)}, nil
+	}
+	state, err := gr.resume(ctx, gr.plan, last)
+	if err != nil {
+		return nil, err
+	}
+	if err := gr.restoreOutage(ctx, last, now); err != nil {
+		return nil, err
+	}
+	if !hasAlerts(&gr.plan.group) {
+		return state, nil
+	}
+	if err := gr.restoreDelay(ctx, last, now); err != nil {
+		return nil, err
+	}
+	return gr.restoreSent(ctx, state, now)
+}
+
 // lastEvaluation returns the timestamp of a group's last evaluation on any node, or the zero time. It ignores those
 // after now, which come from wrong clocks.
 func (e *Evaluator) lastEvaluation(ctx context.Context, key rule.Key, now time.Time) (last time.Time, err error) {

@@ -6,20 +6,14 @@ import "time"
 // within their group_wait, which is 30 seconds by default.
 const LateFiring = time.Minute
 
-// Delay is the last period whose evaluations were late because of an outage. The zero value means none.
-type Delay struct {
-	From  time.Time // the last evaluation before it
-	Until time.Time // when its evaluations were caught up
-}
+// Delay is the last period whose evaluations were late because of an outage: from the last evaluation before it, until
+// its evaluations were caught up.
+type Delay Period
 
 // Extend returns the delay given that the evaluation after last begins only now. It continues a delay whose alerts
 // routers may still need.
 func (d Delay) Extend(last, now time.Time) Delay {
-	if last.After(d.Until.Add(LateFiring)) {
-		d.From = last
-	}
-	d.Until = now
-	return d
+	return Delay(Period(d).extend(last, now, LateFiring))
 }
 
 // keeps reports whether an alert that fired at one time was found late, and must still fire at another.

@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -18,8 +19,8 @@ const (
 )
 
 // Downtime is the last period in which a group's evaluations were due but did not run, or in which some targets had no
-// node to scrape them. The zero value means none.
-type Downtime struct{ From, Until time.Time }
+// node to scrape them.
+type Downtime Period
 
 // IsLate reports whether an evaluation for at that starts now indicates an outage.
 func IsLate(g *rule.Group, at, now time.Time) bool { return now.Sub(at) > min(g.Interval, LateMax) }
@@ -35,14 +36,7 @@ func (d Downtime) Observe(g *rule.Group, last, at, now time.Time) Downtime {
 
 // Extend returns the downtime given that it lasts until now. last is the previous evaluation.
 func (d Downtime) Extend(last, now time.Time) Downtime {
-	if last.IsZero() {
-		last = now
-	}
-	if last.Sub(d.Until) > openGapGrace {
-		d.From = last
-	}
-	d.Until = now
-	return d
+	return Downtime(Period(d).extend(cmp.Or(last, now), now, openGapGrace))
 }
 
 // End returns when an open gap ends, unless its target is scraped again before.

@@ -1,0 +1,65 @@
+package phase
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
+)
+
+func second(n int) time.Time { return time.Unix(1e9+int64(n), 0) }
+
+// outage lasts for the 100 seconds before second 0.
+var outage = hold.Outage{From: second(-100), Until: second(0), FirstUntil: second(0)}
+
+// owner returns the observation of an owner whose next evaluation is due at one second, made at another.
+func owner(due, now int) Observation {
+	return Observation{Owns: true, HasState: true, Due: second(due), Now: second(now), Outage: outage}
+}
+
+func TestNext(t *testing.T) {
+	f := func(name string, p Phase, o Observation, want Phase, wantActions ...Action) {
+		t.Helper()
+		if got, actions := Next(p, o); got != want || !slices.Equal(actions, wantActions) {
+			t.Errorf("%s: phase %d with the actions %v, want %d with %v", name, got, actions, want, wantActions)
+		}
+	}
+	unnotified, waiting, failed := owner(10, 5), owner(-90, 5), owner(-90, 5)
+	unnotified.IsUnnotified = true
+	waiting.Waits = true
+	failed.HasFailed = true
+
+	f("another node owns it", Following, Observation{}, Following)
+	f("the ownership is lost", Postponed, Observation{HasState: true}, Following)
+	f("the ownership is won", Following, Observation{Owns: true}, TakingOver, TakeOver, Announce)
+	f("the takeover has failed", TakingOver, Observation{Owns: true}, TakingOver, TakeOver, Announce)
+	f("set back", OnSchedule, Observation{Owns: true, HasState: true, IsSetBack: true}, TakingOver, TakeOver)
+	f("taken over", TakingOver, unnotified, OnSchedule, Notify, NotifyEarly)
+	f("nothing is due", OnSchedule, owner(1000, 999), OnSchedule, NotifyEarly)
+	f("due", OnSchedule, owner(1000, 1000), OnSchedule, NotifyEarly, Evaluate)
+	f("late without an outage", OnSchedule, owner(1000, 1100), OnSchedule, NotifyEarly, Evaluate)
+	f("on time after an outage", OnSchedule, owner(10, 15), OnSchedule, NotifyEarly, Evaluate)
+	f("late after an outage", OnSchedule, owner(10, 16), OnSchedule, NoteDelay, NotifyEarly, Evaluate)
+	f("the wait begins", OnSchedule, waiting, Postponed, Discard, RunAhead, NotifyEarly, ShowWait)
+	f("the wait resumes", CatchingUp, waiting, Postponed, Discard, RunAhead, NotifyEarly, ShowWait)
+	f("the wait is over", Postponed, owner(10, 11), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
+	f("catching up", CatchingUp, owner(-90, 121), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
+	f("caught up", CatchingUp, owner(130, 122), OnSchedule, NotifyEarly)
+	f("the recovery is over", CatchingUp, owner(170, 180), OnSchedule, NotifyEarly, Evaluate)
+	f("the store fails", Postponed, failed, OnSchedule, NotifyEarly)
+}
+
+func TestMayWait(t *testing.T) {
+	f := func(name string, o Observation, want bool) {
+		t.Helper()
+		if got := o.MayWait(); got != want {
+			t.Errorf("%s: MayWait=%v, want %v", name, got, want)
+		}
+	}
+	f("in the outage", owner(-90, 0), true)
+	f("not due", owner(10, 9), false)
+	f("before the outage", owner(-100, 0), false)
+	f("just after the deadline", owner(179, 179), true)
+	f("a minute after it", owner(180, 180), false)
+}
