@@ -35,6 +35,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/application/summary"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -158,13 +159,17 @@ func (m *member) ports() httpapi.Ports {
 		Shards: m.writer, Importer: importer, Queries: m.authorizedQueries, Features: m.view, Cluster: m.documents,
 		Archive: m.archive,
 	})
+	routing := authz.NewRouting(m.monitoring.routing)
+	summaries := summary.Service{
+		Rules: a, Routing: routing, Notifications: a, Queries: m.authorizedQueries, Clock: m.clock,
+	}
 	return httpapi.Ports{
 		Recorder: recorder, Importer: importer,
 		Deletions: authz.NewDeletions(m.node.metrics.Deletions(deletions)),
 		Queries:   m.authorizedQueries, Statements: m.analysis,
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
-		Routing: authz.NewRouting(m.monitoring.routing), Features: m.view, Archive: &authz.Archive{Next: m.archive},
-		SenderID: m.senderID(),
+		Routing: routing, Features: m.view, Archive: &authz.Archive{Next: m.archive},
+		Summaries: summaries, SenderID: m.senderID(),
 	}
 }
 

@@ -401,9 +401,10 @@ func TestEveryPortIsAuthorized(t *testing.T) {
 	free := map[string]string{
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
 		"Statements": "reads by confined ports, see buildRequests", "Features": "is the format level",
-		"SenderID": "only identifies the cluster's own remote writes",
-		"Importer": "writes by a confined port; see TestCountsNeedTheRightToRead for what it reads",
-		"Queries":  "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
+		"SenderID":  "only identifies the cluster's own remote writes",
+		"Importer":  "writes by a confined port; see TestCountsNeedTheRightToRead for what it reads",
+		"Queries":   "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
+		"Summaries": "reads by confined ports, which TestRestrictedTokenSeesNothingElse shows",
 	}
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {

@@ -82,6 +82,7 @@ type Ports struct {
 	Targets       inbound.Targets
 	Notifications inbound.Notifications
 	Routing       inbound.Routing
+	Summaries     inbound.Summaries
 	// Features tells which formats the cluster may store.
 	Features outbound.Features
 	// SenderID is in the remote write requests that this cluster sends.
@@ -96,7 +97,7 @@ func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
 		p.Running != nil && p.Deletions != nil && p.Archive != nil && p.Importer != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
-		p.Features != nil && p.Now != nil
+		p.Summaries != nil && p.Features != nil && p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/application/summary"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -26,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write golden files instead of comparing with them")
@@ -137,12 +139,18 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	}
 	rg.queries.EXPECT().Pushdown(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(rejectPushdown)
 	rg.queries.EXPECT().Reserve(gomock.Any()).AnyTimes().DoAndReturn(rg.memory.reserve)
+	clock := outboundmock.NewMockClock(ctrl)
+	clock.EXPECT().Now().AnyTimes().Return(received.Time())
+	notifying, routed := &notifications{}, &routedAlerts{}
 	err = rg.SetPorts(Ports{
 		Features: meta.FormatLevel(),
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
 		Archive: fixedArchive{}, Importer: &rg.importer,
-		Deletions: &rg.deletions, Notifications: &notifications{}, Routing: &routedAlerts{}, Now: received.Time,
+		Deletions: &rg.deletions, Notifications: notifying, Routing: routed, Now: received.Time,
+		Summaries: summary.Service{
+			Rules: rg.rules, Routing: routed, Notifications: notifying, Queries: rg.queries, Clock: clock,
+		},
 	})
 	if err != nil {
 		tb.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -14,6 +15,23 @@ import (
 // Summaries are for clients that poll, such as the console's header: their size depends on the number of rules and
 // jobs, whereas the lists of alerts and targets take megabytes.
 type (
+	alertSummaryJSON struct {
+		Alerts        []alertCountJSON `json:"alerts"`
+		MissingGroups int              `json:"missing_groups"`
+	}
+	alertCountJSON struct {
+		Name       string `json:"name"`
+		Severity   string `json:"severity"`
+		Active     int    `json:"active"`
+		Suppressed int    `json:"suppressed"`
+		Summary    string `json:"summary,omitempty"` // of one active alert
+	}
+	ingestSummaryJSON struct {
+		Metrics          int     `json:"metrics"`
+		Series           int     `json:"series"`
+		SamplesPerSecond float64 `json:"samples_per_second"`
+		Truncated        bool    `json:"truncated"`
+	}
 	targetSummaryJSON struct {
 		Jobs         []jobCountJSON `json:"jobs"`
 		MissingNodes []string       `json:"missing_nodes"`
@@ -26,6 +44,45 @@ type (
 		Error   string `json:"error,omitempty"` // of one target that is down
 	}
 )
+
+// getAlertSummary counts the firing alerts by name and severity.
+func (s *Server) getAlertSummary(x *response.Exchange, r *http.Request, _ map[string]string) error {
+	return serveAdmin(x, r, s.ports.Summaries.Alerts, alertSummaryJSONOf)
+}
+
+func alertSummaryJSONOf(summary inbound.AlertSummary) alertSummaryJSON {
+	alerts := make([]alertCountJSON, len(summary.Counts))
+	for i, count := range summary.Counts {
+		alerts[i] = alertCountJSON(count)
+	}
+	return alertSummaryJSON{Alerts: alerts, MissingGroups: summary.MissingGroups}
+}
+
+// getIngestSummary counts the active series and their recent samples.
+func (s *Server) getIngestSummary(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
+	p, err := params.Parse(r, "level", "freshness", "timeout")
+	if err != nil {
+		return err
+	}
+	requirement, err := p.Requirement()
+	if err != nil {
+		return err
+	}
+	ctx, end, err := s.beginRead(x, r, p, requirement)
+	if err != nil {
+		return err
+	}
+	defer func() { err = end(err) }()
+	summary, err := s.ports.Summaries.Ingest(ctx, requirement)
+	if err != nil {
+		return err
+	}
+	x.SamplesRead += summary.SamplesRead
+	return x.SendValue(r, http.StatusOK, ingestSummaryJSON{
+		Metrics: summary.Metrics, Series: summary.Series, SamplesPerSecond: summary.SamplesPerSecond,
+		Truncated: summary.Truncated,
+	})
+}
 
 // leastOf returns the first string in sort order that is not empty, so that an example stays the same between polls.
 func leastOf(a, b string) string { return cmp.Or(min(a, b), max(a, b)) }

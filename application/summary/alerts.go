@@ -1,81 +1,57 @@
-package httpapi
+package summary
 
 import (
 	"cmp"
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // silencesWaitMax bounds the wait for a quorum, which reading the silences needs.
 const silencesWaitMax = time.Second
 
-type (
-	alertSummaryJSON struct {
-		Alerts        []alertCountJSON `json:"alerts"`
-		MissingGroups int              `json:"missing_groups"`
-	}
-	alertCountJSON struct {
-		Name       string `json:"name"`
-		Severity   string `json:"severity"`
-		Active     int    `json:"active"`
-		Suppressed int    `json:"suppressed"`
-		Summary    string `json:"summary,omitempty"` // of one active alert
-	}
-)
-
 // firingAlerts has each alert once, by the key of the labels that its rule or its client gave it.
-type firingAlerts struct {
-	byKey         map[string]firingAlert
-	missingGroups int
-}
+type firingAlerts map[string]firingAlert
 
 type firingAlert struct {
 	name, severity, summary string
 	suppressed              bool
 }
 
-// getAlertSummary counts the firing alerts by name and severity.
-func (s *Server) getAlertSummary(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	return serveAdmin(x, r, s.firingAlerts, alertSummaryJSONOf)
-}
-
-// firingAlerts joins the routed alerts with those of the rules, since alert_relabel_configs can drop or merge alerts.
-func (s *Server) firingAlerts(ctx context.Context) (firingAlerts, error) {
-	rules, err := s.ports.Rules.Groups(ctx)
+// Alerts implements inbound.Summaries. It joins the routed alerts with the alerts of the rules, since
+// alert_relabel_configs can drop or merge alerts.
+func (s Service) Alerts(ctx context.Context) (inbound.AlertSummary, error) {
+	rules, err := s.Rules.Groups(ctx)
 	if err != nil && fault.KindOf(err) != fault.Forbidden { // a token with a selector sees only routed alerts
-		return firingAlerts{}, err
+		return inbound.AlertSummary{}, err
 	}
-	routed, err := s.ports.Routing.AlertGroups(ctx)
+	routed, err := s.Routing.AlertGroups(ctx)
 	if err != nil {
-		return firingAlerts{}, err
+		return inbound.AlertSummary{}, err
 	}
-	all := firingAlerts{byKey: routedByKey(routed.Groups), missingGroups: routed.MissingSources}
-	unrouted := all.lacking(rules.Groups)
-	if len(unrouted) == 0 {
-		return all, nil
-	}
-	isSilenced := s.silencer(ctx)
-	for key, a := range unrouted {
-		all.byKey[key] = firingAlert{
-			name: a.Labels["alertname"], severity: a.Labels["severity"], summary: a.Annotations["summary"],
-			suppressed: isSilenced(a.Labels),
+	all := routedAlerts(routed.Groups)
+	if unrouted := all.lacking(rules.Groups); len(unrouted) > 0 {
+		isSilenced := s.silencer(ctx)
+		for key, a := range unrouted {
+			all[key] = firingAlert{
+				name: a.Labels["alertname"], severity: a.Labels["severity"], summary: a.Annotations["summary"],
+				suppressed: isSilenced(a.Labels),
+			}
 		}
 	}
-	return all, nil
+	return inbound.AlertSummary{Counts: all.count(), MissingGroups: routed.MissingSources}, nil
 }
 
-// routedByKey merges the groups. An alert is in one for each of its routes, and active unless all of them suppress it.
-func routedByKey(groups []routing.Group) map[string]firingAlert {
-	alerts := map[string]firingAlert{}
+// routedAlerts merges the groups. An alert is in one for each of its routes, and active unless all of them suppress it.
+func routedAlerts(groups []routing.Group) firingAlerts {
+	alerts := firingAlerts{}
 	for _, g := range groups {
 		for _, a := range g.Alerts {
 			own := a.SeriesLabels()
@@ -99,7 +75,7 @@ func (f firingAlerts) lacking(groups []rule.GroupStatus) map[string]rule.Alert {
 		for _, status := range g.Rules {
 			for _, a := range status.Alerts {
 				key := rule.LabelsKey(a.Labels)
-				if _, found := f.byKey[key]; !found && a.State == rule.Firing {
+				if _, found := f[key]; !found && a.State == rule.Firing {
 					alerts[key] = a
 				}
 			}
@@ -110,13 +86,13 @@ func (f firingAlerts) lacking(groups []rule.GroupStatus) map[string]rule.Alert {
 
 // silencer returns a test against the active silences. Without a quorum they cannot be read, and it matches nothing:
 // that is when the count of alerts must not fail, or be too low.
-func (s *Server) silencer(ctx context.Context) func(labels map[string]string) bool {
+func (s Service) silencer(ctx context.Context) func(labels map[string]string) bool {
 	ctx, cancel := context.WithTimeout(ctx, silencesWaitMax)
 	defer cancel()
-	silences, _ := s.ports.Notifications.Silences(ctx)
+	silences, _ := s.Notifications.Silences(ctx)
 	var tests []func(map[string]string) bool
 	for _, one := range silences {
-		if one.State(s.ports.Now()) != silence.Active {
+		if one.State(s.Clock.Now()) != silence.Active {
 			continue
 		}
 		if test, err := one.Compile(); err == nil {
@@ -128,9 +104,10 @@ func (s *Server) silencer(ctx context.Context) func(labels map[string]string) bo
 	}
 }
 
-func alertSummaryJSONOf(all firingAlerts) alertSummaryJSON {
-	counts := map[[2]string]alertCountJSON{}
-	for _, a := range all.byKey {
+// count counts the alerts by name and severity.
+func (f firingAlerts) count() []inbound.AlertCount {
+	counts := map[[2]string]inbound.AlertCount{}
+	for _, a := range f {
 		key := [2]string{a.name, a.severity}
 		count := counts[key]
 		count.Name, count.Severity = a.name, a.severity
@@ -138,13 +115,12 @@ func alertSummaryJSONOf(all firingAlerts) alertSummaryJSON {
 			count.Suppressed++
 		} else {
 			count.Active++
-			count.Summary = leastOf(count.Summary, a.summary)
+			// The first summary in sort order that is not empty, so that it stays the same between polls.
+			count.Summary = cmp.Or(min(count.Summary, a.summary), max(count.Summary, a.summary))
 		}
 		counts[key] = count
 	}
-	alerts := slices.AppendSeq([]alertCountJSON{}, maps.Values(counts))
-	slices.SortFunc(alerts, func(a, b alertCountJSON) int {
+	return slices.SortedFunc(maps.Values(counts), func(a, b inbound.AlertCount) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Severity, b.Severity))
 	})
-	return alertSummaryJSON{Alerts: alerts, MissingGroups: all.missingGroups}
 }

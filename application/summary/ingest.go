@@ -1,22 +1,19 @@
-package httpapi
+package summary
 
 import (
 	"context"
 	"errors"
-	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/raftmetrics/raftmetrics/adapters/format/params"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
 const (
@@ -28,70 +25,40 @@ const (
 	ingestQueriesMax = 16
 )
 
-type ingestSummaryJSON struct {
-	Metrics          int     `json:"metrics"`
-	Series           int     `json:"series"`
-	SamplesPerSecond float64 `json:"samples_per_second"`
-	Truncated        bool    `json:"truncated"`
-}
-
-// getIngestSummary counts the active series and their recent samples. It reads the store and not the nodes' counters,
-// so it covers every node and every protocol, scrapes and rules included.
-func (s *Server) getIngestSummary(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
-	p, err := params.Parse(r, "level", "freshness", "timeout")
+// Ingest implements inbound.Summaries.
+func (s Service) Ingest(ctx context.Context, requirement consistency.Requirement) (inbound.IngestSummary, error) {
+	recent, err := ingestRange(s.Clock.Now())
 	if err != nil {
-		return err
+		return inbound.IngestSummary{}, err
 	}
-	requirement, err := p.Requirement()
-	if err != nil {
-		return err
-	}
-	recent, err := ingestRange(s.ports.Now())
-	if err != nil {
-		return err
-	}
-	ctx, end, err := s.beginRead(x, r, p, requirement)
-	if err != nil {
-		return err
-	}
-	defer func() { err = end(err) }()
 	listing, err := metric.NewListing(metric.ListingSpec{Kind: metric.RankMetrics, Limit: metric.RankedMax})
 	if err != nil {
-		return err
+		return inbound.IngestSummary{}, err
 	}
-	listed, err := s.ports.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
+	listed, err := s.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: requirement})
 	if err != nil {
-		return err
+		return inbound.IngestSummary{}, err
 	}
-	summary := ingestSummaryJSON{Truncated: listed.Truncated}
-	var names []metric.Metric
+	summary := inbound.IngestSummary{Truncated: listed.Truncated}
+	var specs []aggregate.QuerySpec
 	for _, item := range listed.Ranked() {
 		name, err := metric.New(item.Name)
 		if err != nil {
-			return err
+			return inbound.IngestSummary{}, err
 		}
 		if listing.Covers(name) { // not reserved for the cluster's own state
-			names = append(names, name)
+			specs = append(specs, aggregate.QuerySpec{Metric: name, Range: recent})
+			summary.Metrics++
 			summary.Series += item.Count
 		}
 	}
-	var samples, samplesRead atomic.Int64
-	queries, ctx := errgroup.WithContext(ctx)
-	queries.SetLimit(ingestQueriesMax)
-	for _, name := range names {
-		queries.Go(func() error {
-			count, read, err := s.countSamples(ctx, aggregate.QuerySpec{Metric: name, Range: recent}, requirement)
-			samples.Add(count)
-			samplesRead.Add(read)
-			return err
-		})
+	samples, samplesRead, err := s.countAll(ctx, specs, requirement)
+	if err != nil {
+		return inbound.IngestSummary{}, err
 	}
-	if err := queries.Wait(); err != nil {
-		return err
-	}
-	x.SamplesRead += samplesRead.Load()
-	summary.Metrics, summary.SamplesPerSecond = len(names), float64(samples.Load())/ingestWindow.Seconds()
-	return x.SendValue(r, http.StatusOK, summary)
+	summary.SamplesPerSecond = float64(samples) / ingestWindow.Seconds()
+	summary.SamplesRead = samplesRead
+	return summary, nil
 }
 
 func ingestRange(now time.Time) (calendar.TimeRange, error) {
@@ -104,8 +71,39 @@ func ingestRange(now time.Time) (calendar.TimeRange, error) {
 	return calendar.NewTimeRange(&from, &to)
 }
 
+// countAll adds up the samples of several metrics. The first error cancels the other queries, and is returned.
+func (s Service) countAll(
+	ctx context.Context, specs []aggregate.QuerySpec, requirement consistency.Requirement,
+) (count, samplesRead int64, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var (
+		total, totalRead atomic.Int64
+		firstFailure     sync.Once
+		queries          panics.Group
+	)
+	slots := make(chan struct{}, ingestQueriesMax)
+	for _, spec := range specs {
+		slots <- struct{}{}
+		queries.Go(func() {
+			defer func() { <-slots }()
+			samples, read, failure := s.countSamples(ctx, spec, requirement)
+			total.Add(samples)
+			totalRead.Add(read)
+			if failure != nil {
+				firstFailure.Do(func() {
+					err = failure
+					cancel(failure)
+				})
+			}
+		})
+	}
+	queries.Wait()
+	return total.Load(), totalRead.Load(), err
+}
+
 // countSamples returns 0 for a metric that was deleted after it was listed.
-func (s *Server) countSamples(
+func (s Service) countSamples(
 	ctx context.Context, spec aggregate.QuerySpec, requirement consistency.Requirement,
 ) (count, samplesRead int64, err error) {
 	query, err := aggregate.NewQuery(spec)
@@ -113,7 +111,7 @@ func (s *Server) countSamples(
 		return 0, 0, err
 	}
 	request := aggregate.Request{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
-	result, err := s.ports.Queries.Aggregate(ctx, inbound.AggregateRequest{Request: request, Requirement: requirement})
+	result, err := s.Queries.Aggregate(ctx, inbound.AggregateRequest{Request: request, Requirement: requirement})
 	defer result.Release()
 	if fault.KindOf(err) == fault.NotFound {
 		return 0, 0, nil
