@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/bootstrap/offline"
@@ -23,7 +24,7 @@ import (
 func clientCommands(getenv func(string) string, alerts []byte) []*cobra.Command {
 	list := commands.All(func(flags cli.ConnectionFlags) (client.Server, error) {
 		return config.ServerOf(flags, getenv)
-	}, commands.ParseRules, upload.New, alerts)
+	}, commands.ParseRules, upload.New, overlap.New, alerts)
 	for _, c := range append(offlineCommands(getenv), healthCommand(getenv)) {
 		c.GroupID = commands.Cluster
 		list = append(list, c)

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
@@ -83,7 +84,7 @@ func (s *shop) run(args ...string) (code int, stderr string) {
 	}
 	program := cli.Program{
 		Groups:   []string{commands.Data, commands.Cluster},
-		Commands: commands.All(connect, commands.ParseRules, upload.New, nil),
+		Commands: commands.All(connect, commands.ParseRules, upload.New, overlap.New, nil),
 	}
 	code = cli.Run(s.t.Context(), args, program, &s.stdout, &messages)
 	return code, messages.String()

@@ -24,6 +24,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/history"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -38,8 +39,13 @@ const (
 type Connector func(cli.ConnectionFlags) (client.Server, error)
 
 // All returns the commands. alerts is the rule file with the alerts about the cluster itself.
-func All(connect Connector, parseRules RuleParser, newUploader UploaderFactory, alerts []byte) []*cobra.Command {
-	c := &factory{connect: connect, parseRules: parseRules, newUploader: newUploader, alerts: alerts}
+func All(
+	connect Connector, parseRules RuleParser, newUploader UploaderFactory, newResolver history.ResolverFactory,
+	alerts []byte,
+) []*cobra.Command {
+	c := &factory{
+		connect: connect, parseRules: parseRules, newUploader: newUploader, newResolver: newResolver, alerts: alerts,
+	}
 	data := []*cobra.Command{
 		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(),
 		c.dashboards(), c.demo(), c.prove(),
@@ -74,6 +80,7 @@ type factory struct {
 	connect     Connector
 	parseRules  RuleParser
 	newUploader UploaderFactory
+	newResolver history.ResolverFactory
 	alerts      []byte
 	flags       sharedFlags
 }

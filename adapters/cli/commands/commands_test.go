@@ -19,6 +19,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
@@ -76,7 +77,7 @@ func (f *fake) run(args ...string) (code int, out, errs string) {
 		Groups: []string{Data, Cluster},
 		Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL + "/", Token: "t0ken"}, nil
-		}, parseRules, upload.New, []byte("groups: []")),
+		}, parseRules, upload.New, overlap.New, []byte("groups: []")),
 	}
 	code = cli.Run(f.t.Context(), args, program, &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
@@ -579,7 +580,7 @@ func TestExportPaginates(t *testing.T) {
 		program := cli.Program{
 			Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 				return client.Server{URL: server.URL}, nil
-			}, parseRules, upload.New, nil),
+			}, parseRules, upload.New, overlap.New, nil),
 		}
 		code := cli.Run(t.Context(), strings.Fields(line), program, &out, &errs)
 		if got := strings.Join(strings.Split(strings.TrimSpace(out.String()), "\n"), " "); code != 0 ||
@@ -618,7 +619,7 @@ func TestNoServer(t *testing.T) {
 	program := cli.Program{
 		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, parseRules, upload.New, nil),
+		}, parseRules, upload.New, overlap.New, nil),
 	}
 	if code := cli.Run(t.Context(), []string{"status"}, program, &out, &errs); code != 1 ||
 		!strings.Contains(errs.String(), "no server responds at "+server.URL) {
@@ -628,7 +629,7 @@ func TestNoServer(t *testing.T) {
 
 func TestHelpHasOnlyOwnOptions(t *testing.T) {
 	f := &fake{t: t}
-	for _, c := range All(nil, parseRules, upload.New, nil) {
+	for _, c := range All(nil, parseRules, upload.New, overlap.New, nil) {
 		_, out, _ := f.run(c.Name(), "--help")
 		if strings.Contains(out, "DATA_DIR") || len(c.Commands()) == 0 && !strings.Contains(out, "--server URL") {
 			t.Errorf("%s --help: %s", c.Name(), out)

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/history"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -27,6 +28,7 @@ type UploaderFactory func(outbound.ImportTarget, outbound.Spool) inbound.Uploade
 
 type importOptions struct {
 	newUploader                UploaderFactory
+	newResolver                history.ResolverFactory
 	file                       samplefile.Options
 	header                     string
 	timeZone, precision        string
@@ -39,7 +41,7 @@ type importOptions struct {
 }
 
 func (c *factory) importCommand() *cobra.Command {
-	o := importOptions{newUploader: c.newUploader}
+	o := importOptions{newUploader: c.newUploader, newResolver: c.newResolver}
 	cmd := &cobra.Command{
 		Use:   "import FILE [FILE...]",
 		Short: "import samples from files, Prometheus data directories, or standard input (-)",

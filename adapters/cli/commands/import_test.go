@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -114,7 +115,7 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 	program := cli.Program{
 		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, parseRules, upload.New, nil),
+		}, parseRules, upload.New, overlap.New, nil),
 	}
 	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program,
 		&stdout, &stderr)

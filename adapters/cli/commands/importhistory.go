@@ -17,7 +17,7 @@ import (
 
 // importHistory imports data directories in turn.
 func (s *session) importHistory(ctx context.Context, paths []string, o *importOptions) (err error) {
-	importer := history.New(s.Client, historyNotes{s}, history.Options{
+	importer := history.New(s.Client, o.newResolver, historyNotes{s}, history.Options{
 		Paths: paths, Tags: o.file.Tags, Normalizer: o.normalizer, DryRun: o.dryRun,
 	})
 	for _, path := range paths {

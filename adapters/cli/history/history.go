@@ -1,7 +1,7 @@
 // Package history imports the data directories of Prometheus and the blocks of Thanos into a cluster.
 //
-// It decides which parts and samples are sent, and in which order. overlap.go and rules.go keep a sample from counting
-// twice where the cluster has it in another series or at another time.
+// It decides which parts and samples are sent, and in which order. An inbound.OverlapResolver keeps a sample from
+// counting twice where the cluster has it in another series or at another time.
 package history
 
 import (
@@ -11,7 +11,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,10 +23,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Observer is told what the user should know before an import ends.
 type Observer interface {
+	outbound.HistoryObserver
+
 	// NewProgress starts to report the progress through a number of bytes.
 	NewProgress(total int64) *cli.Progress
 	// AddingLabels names the labels with which Thanos has uploaded the blocks of the directory.
@@ -40,13 +43,10 @@ type Observer interface {
 	SkippedBlock(name string)
 	// Interrupted gives the time before which a failed import has stored all samples.
 	Interrupted(resumeFrom time.Time)
-	// RulesUnreadable says that the token may not read the rules, whose results may thus count twice.
-	RulesUnreadable()
-	// AwaitingRules names the groups whose catch-up delays the import.
-	AwaitingRules(groups []string)
-	// RulesStalled names the groups for which the import no longer waits.
-	RulesStalled(groups []string)
 }
+
+// ResolverFactory returns the use case that resolves the overlaps of one directory.
+type ResolverFactory func(outbound.HistoryTarget, outbound.HistoryObserver) inbound.OverlapResolver
 
 // Options apply to all directories of an import.
 type Options struct {
@@ -58,16 +58,19 @@ type Options struct {
 
 // Importer imports directories in turn. A block that several have is sent once.
 type Importer struct {
-	cluster  *client.Client
-	observer Observer
-	options  Options
-	blocks   map[string]bool // that are imported, with the added tags
-	replicas replicaFinder
+	cluster     *client.Client
+	newResolver ResolverFactory
+	observer    Observer
+	options     Options
+	blocks      map[string]bool // that are imported, with the added tags
+	replicas    replicaFinder
 }
 
 // New returns an Importer into a cluster.
-func New(cluster *client.Client, observer Observer, o Options) *Importer {
-	return &Importer{cluster: cluster, observer: observer, options: o, blocks: map[string]bool{}}
+func New(cluster *client.Client, newResolver ResolverFactory, observer Observer, o Options) *Importer {
+	return &Importer{
+		cluster: cluster, newResolver: newResolver, observer: observer, options: o, blocks: map[string]bool{},
+	}
 }
 
 // Directory selects the samples of a data directory.
@@ -94,8 +97,7 @@ type directoryImport struct {
 	Directory
 
 	survey      survey.Survey
-	rules       ruleSchedules
-	deltas      atomic.Pointer[deltaListing]
+	overlaps    inbound.OverlapResolver
 	external    map[string]string // labels for the parts that have none
 	relabeler   *relabel.Relabeler
 	oldBounds   bool
@@ -125,7 +127,9 @@ func (i *Importer) Import(ctx context.Context, d Directory) (_ Result, err error
 		return Result{}, err
 	}
 	defer func() { err = errors.Join(err, promtsdb.Close(parts)) }()
-	if err := h.findRules(ctx); err != nil {
+	h.overlaps = i.newResolver(target{i.cluster}, i.observer)
+	err = h.overlaps.Begin(ctx, inbound.HistoryImport{ToMillis: d.ToMillis, IsDryRun: i.options.DryRun})
+	if err := h.tolerate(err); err != nil {
 		return Result{}, err
 	}
 	isOutside := func(p promtsdb.Part) bool { return p.End() <= d.FromMillis || p.Begin() > d.ToMillis }

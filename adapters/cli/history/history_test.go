@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/commands"
+	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
 )
 
@@ -110,7 +111,7 @@ func (r *receiver) run(t *testing.T, args ...string) (code int, out string, stor
 		Groups: []string{commands.Data, commands.Cluster},
 		Commands: commands.All(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, commands.ParseRules, upload.New, nil),
+		}, commands.ParseRules, upload.New, overlap.New, nil),
 	}
 	code = cli.Run(t.Context(), append([]string{"import"}, args...), program, &stdout, &stderr)
 	r.mu.Lock()
