@@ -121,9 +121,10 @@ func DuplicateNodes(duplicates []string) string {
 }
 
 // divergedRemedy says how to save the samples of a diverged replica.
-const divergedRemedy = "stop the node, keep its DATA_DIR, and start it with an empty one; raftmetrics recover makes " +
-	"a single node of the kept one alone, from which raftmetrics export reads the samples; but if several nodes " +
-	"report this, empty none: stop all nodes, and run raftmetrics recover on their directories"
+const divergedRemedy = "first check the other nodes. If several report this problem, empty none: stop all nodes, " +
+	"and run raftmetrics recover on their directories. Otherwise stop this node, move its DATA_DIR aside, and " +
+	"start the node with an empty one. Then run raftmetrics recover on the old directory alone, start a single " +
+	"node on the result, and read the samples with raftmetrics export"
 
 // ReplicaCorrupt checks replicas that are corrupt or have lost entries, and those that alone have acknowledged samples.
 func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
@@ -133,9 +134,9 @@ func ReplicaCorrupt(corrupt, apart []cluster.RaftGroup) string {
 			names[i] = g.String()
 		}
 		slices.Sort(names)
-		return "most replicas have lost what was acknowledged, as when disks are set back, " +
-			"and the cluster goes on without it; only this node still has it, of " + strings.Join(names, ", ") +
-			": " + divergedRemedy
+		return "most replicas of " + strings.Join(names, ", ") + " have lost acknowledged writes, for example " +
+			"because their disks were reverted to snapshots. The cluster continues without those writes, but this " +
+			"node still has them. To save them, " + divergedRemedy
 	}
 	if len(corrupt) > 0 {
 		return fmt.Sprintf(

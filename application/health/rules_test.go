@@ -37,8 +37,8 @@ func TestRules(t *testing.T) {
 	groups := []cluster.RaftGroup{cluster.ShardGroup(2), cluster.ShardGroup(1)}
 	f(ReplicaCorrupt(nil, nil), none)
 	f(ReplicaCorrupt(groups, nil), "2 replicas on this node are corrupt")
-	f(ReplicaCorrupt(groups, groups), "of shard 1, shard 2: stop the node, keep its DATA_DIR")
-	f(ReplicaCorrupt(nil, groups), "if several nodes report this, empty none")
+	f(ReplicaCorrupt(groups, groups), "most replicas of shard 1, shard 2 have lost acknowledged writes")
+	f(ReplicaCorrupt(nil, groups), "If several report this problem, empty none")
 	f(LogShortened(nil), none)
 	f(LogShortened(groups), "seen at 2 replicas")
 	f(ReplicasAdded(nil, 8), none)

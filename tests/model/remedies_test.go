@@ -91,7 +91,9 @@ func (w *world) countDiverged(at time.Time) (count int, err error) {
 func (h health) asksForReplacement() bool { return h.shows("not_a_member") || h.hasDiverged() }
 
 func (h health) hasDiverged() bool {
-	isDiverged := func(p problem) bool { return p.Code == "replica_corrupt" && strings.Contains(p.Message, "set back") }
+	isDiverged := func(p problem) bool {
+		return p.Code == "replica_corrupt" && strings.Contains(p.Message, "acknowledged")
+	}
 	return h.shows("quarantine_kept") || slices.ContainsFunc(h.Problems, isDiverged)
 }
 
