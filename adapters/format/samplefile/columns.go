@@ -220,6 +220,10 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 		c.findSkipped(stats, o)
 		c.warnOfValues(stats, o)
 		c.warnOfUnits(stats, o)
+		c.warnOfMidnight(stats, o, l.rows)
+		if err := c.checkClockTag(stats, o); err != nil {
+			return err
+		}
 		return c.checkTimeColumn(stats, o, l.rows)
 	}}
 	switch {
@@ -320,14 +324,15 @@ var otherClocks = regexp.MustCompile(
 )
 
 // clockOf returns the first time-of-day column that goes with a date column, or -1. If the dates end in midnight, a
-// column qualifies only by its name.
+// column qualifies only by its name. A named one may have mistyped cells, at whose lines the import then stops.
 func (c *columns) clockOf(stats []columnStats, dates int) int {
 	midnights := false
 	for cell := range stats[dates].distinct {
 		midnights = midnights || dayOf(cell) != cell
 	}
 	for i, k := range stats {
-		if k.isClock() && (clockNames.MatchString(c.names[i]) || !midnights && !otherClocks.MatchString(c.names[i])) {
+		isNamed := clockNames.MatchString(c.names[i])
+		if (isNamed && k.isMostlyClock()) || (k.isClock() && !midnights && !otherClocks.MatchString(c.names[i])) {
 			return i
 		}
 	}

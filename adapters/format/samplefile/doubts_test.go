@@ -111,6 +111,46 @@ func TestDoubts(t *testing.T) {
 	f(plain, "# Period;v|2025-01-01/2025-02-01;1.5", `no column has times, as in "2025-01-01/2025-02-01", "1.5"; `+
 		"expected one with cells such as 2025-11-27 10:30:00, or its name in --time")
 
+	// Times of day beside bare dates.
+	log := func(name string, cells ...string) string {
+		rows := []string{"Date," + name + ",v"}
+		for _, cell := range cells {
+			rows = append(rows, "2025-11-27,"+cell+",1.5")
+		}
+		return strings.Join(rows, "|")
+	}
+	f(plain, log("Time", "16:8:36", "16:9:6", "16:10:36"), "Date,Time/v/")
+	f(plain, log("Time", "07:00", "17.50", "18:00"), "Date,Time/v/")
+	f(plain, log("Time", "07:00", "24:00", "18:75"), "Date,Time/v/")
+	for _, cells := range [][]string{
+		{"22:10", "25:30", "23:45"},
+		{"1:02.5", "59.8", "1:01.0"},
+		{"17h50", "18h00"},
+		{"5 pm", "6 pm"},
+		{"17-50-00", "18-00-00"},
+		{"noon", "evening"},
+	} {
+		f(plain, log("Time", cells...), "Date/v/Time warn --time Date")
+	}
+	f(plain, log("Time", "17.50", "18.05"), "Date/Time,v/ warn --time Date")
+	f(samplefile.Options{Values: []string{"v"}}, log("Time", "17.50", "18.05"), "Date/v/ warn --time Date")
+	f(plain, log("Hour", "22", "23", "230"), "Date/v/Hour warn --time Date")
+	f(plain, log("RTC", "16:8:36", "16:9:6", "16:10:36"), "Date/v/RTC warn --time Date,RTC")
+	f(plain, log("Sampled", "07:00", "17.50", "18:00"), "Date/v/Sampled warn --time Date")
+	f(samplefile.Options{Times: []string{"Date"}}, log("Time", "17h50", "18h00"), "Date/v/Time")
+	f(plain, log("From", "Rome", "Berlin"), "Date/v/From")
+	f(plain, log("Score", "2:1", "0:3"), "Date/v/Score")
+	f(plain, log("Shift", "06:00 - 14:00", "14:00 - 22:00"), "Date/v/Shift")
+	f(plain, log("Duration", "22:10", "25:30", "23:45"), "Date/v/Duration")
+	f(plain, log("Time", "", ""), "Date/v/")
+	f(plain, "Date,Time,v|2025-11-27 10:30,17h50,1.5", "Date/v/Time")
+	tagged := plain
+	tagged.TagsOf = func(string) ([]string, bool) { return []string{"Time"}, true }
+	f(tagged, log("Time", "16:8:36", "16:9:6"), "stop --time Date,Time")
+	f(tagged, log("Time", "16:08:36", "16:09:06"), `Date,Time/v/ warn: an earlier import has stored "Time" as a tag, `+
+		"with its rows at midnight, so rows that this file repeats count twice. Delete the samples of all such files "+
+		"with rm, and then import them again")
+
 	// Headers.
 	const usage = "Start Date,2025-11-01,,|From,Meter,Usage,Unit|2025-11-01 10:00,a,0.5,kWh|2025-11-01 11:00,a,1.5,kWh"
 	for _, preamble := range []string{"", "Meter Number,55500123,,|", "Name,Smith,,|"} {

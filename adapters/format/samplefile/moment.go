@@ -158,15 +158,16 @@ func atoi(digits string) (n int) {
 	return n
 }
 
-// readClock reads h:mm, h:mm:ss and h:mm:ss.fraction.
+// readClock reads h:mm, h:mm:ss and h:mm:ss.fraction, also without leading zeros.
 func (m *moment) readClock(text string) (rest string, ok bool) {
 	m.timed = true
 	rest = text
 	for unit := time.Hour; ; unit /= 60 {
 		n := leadingDigits(rest)
-		if n == 0 || n > 2 || unit < time.Hour && (n != 2 || atoi(rest[:n]) > 59) {
+		if n == 0 || n > 2 || (unit < time.Hour && atoi(rest[:n]) > 59) {
 			return rest, false
 		}
+		m.loose = m.loose || (unit < time.Hour && n == 1) // 2:1 may be a score
 		m.clock += time.Duration(atoi(rest[:n])) * unit
 		rest = rest[n:]
 		if unit == time.Second || rest == "" || rest[0] != ':' {

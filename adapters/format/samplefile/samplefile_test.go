@@ -98,6 +98,10 @@ func TestFiles(t *testing.T) {
 		}
 		f("time", "timestamp;value|"+at+";75.5", want)
 	}
+	f("unpadded clock", "Date,Time,value|3/14/2025,16:8:36,1|3/14/2025,16:9:6,2",
+		"2025-03-14T16:08:36 m 1|2025-03-14T16:09:06 m 2")
+	f("mistyped clock", "Date,Time,value|2025-03-14,07:00,1|2025-03-14,17.50,2|2025-03-14,18:00,3",
+		`…line 3: Date and Time: is "2025-03-14 17.50"; expected a time`)
 	f("days", "date,value|2025-11-27,1|2025-11-28,2", "2025-11-27T00:00 m 1|2025-11-28T00:00 m 2")
 	f("years", "year,value|2024,1|2025,2", "2024-01-01T00:00 m 1|2025-01-01T00:00 m 2",
 		declared(func(o *samplefile.Options) { o.Times = []string{"year"} }))

@@ -83,6 +83,9 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 		return nil, err
 	}
 	t.times.repeatedHour = o.RepeatedHour
+	if len(t.columns.times) > 1 && !t.hourly {
+		t.times.label = strings.Join(t.namesOf(t.columns.times), " and ")
+	}
 	if err := t.observe(text); err != nil {
 		return nil, err
 	}

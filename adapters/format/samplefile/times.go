@@ -17,6 +17,7 @@ import (
 // then chooses the format.
 type timeParser struct {
 	name   string         // of the column
+	label  string         // for errors; it also names the column with the time of day
 	zone   *time.Location // of times without an offset
 	format string         // --time-format
 	order  order          // the orders still possible; one after decide
@@ -70,7 +71,7 @@ func newTimeParser(name, format string, zone *time.Location) (*timeParser, error
 		zone = zoneIn(name)
 	}
 	t := &timeParser{
-		name: name, zone: zone, format: format, order: anyOrder, serial: format == serialFormat,
+		name: name, label: name, zone: zone, format: format, order: anyOrder, serial: format == serialFormat,
 		dstResolver: newDSTResolver(zone),
 	}
 	if format == "" || t.serial {
@@ -208,7 +209,7 @@ func (t *timeParser) decide() error {
 }
 
 func (t *timeParser) reject(text string, line int, expected string) error {
-	return cellError(t.name, text, line, expected)
+	return cellError(t.label, text, line, expected)
 }
 
 // isISO reports whether text is a date and a time with seconds as metric.ParseTimestamp accepts them, apart from the T
