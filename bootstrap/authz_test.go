@@ -171,7 +171,12 @@ var attempts = map[string][]attempt{
 	"POST /opentelemetry.proto.collector.metrics.v1.MetricsService/Export": {
 		{"/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", grpcStolen, ok, false},
 	},
-	"GET /query": {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
+	"GET /query":           {{"/query?q=SHOW+SERIES", "", http.StatusBadRequest, false}},
+	"GET /ready":           {{"/ready", "", ok, false}},
+	"POST /api/v2/query":   {{"/api/v2/query", "buckets()", http.StatusBadRequest, false}},
+	"GET /api/v2/orgs":     {{"/api/v2/orgs", "", ok, false}},
+	"GET /api/v2/buckets":  {{"/api/v2/buckets", "", ok, false}},
+	"POST /api/v2/buckets": {{"/api/v2/buckets", `{"name":"x"}`, created, false}},
 
 	"POST /alerts/test":           {{"/alerts/test", "", rejected, false}},
 	"GET /api/v2/status":          {{"/api/v2/status", "", ok, false}},

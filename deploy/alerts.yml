@@ -54,11 +54,11 @@ groups:
         expr: |-
           sum by (job, route, code) (rate(raftmetrics_http_requests_total{
             method="POST",route=~".*/(metrics|write|import|Export)",code!="",code!="series_limit",status!~"408|429|499|5.."
-          }[7m]) or rate(raftmetrics_http_requests_total{method="POST",code="route_not_found"}[7m])) > 0
+          }[7m]) or rate(raftmetrics_http_requests_total{method="POST",route="none",status=~"404|405"}[7m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "writes to {{ $labels.route }} keep being rejected with {{ $labels.code }}; the log names the senders"
+          summary: 'writes to {{ $labels.route | reReplaceAll "^none$" "a wrong path" }} keep being rejected with {{ $labels.code }}; the log names the senders and their paths'
           runbook: docs/reference/alerts.md#raftmetricswritesrejected
 
       # Requests will be rejected, or shards are under-replicated, unless somebody acts.

@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
@@ -47,8 +48,10 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 	}
 	for _, target := range targets {
 		_, found, _ := rg.match(request("GET", target, ""))
-		influx := found.Influx || found.Dialect != nil // Prometheus clients may use the same schemes
 		for _, method := range []string{"GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "BREW"} {
+			_, isServed := found.Methods.Find(method)
+			// Prometheus clients may use the same schemes, and so may requests that only get 404 or 405.
+			influx := found.Influx != nil || found.Dialect != nil || !isServed
 			for why, headers := range invalidCredentials() {
 				if influx && why == "other scheme" { // valid for these clients
 					continue
@@ -131,17 +134,20 @@ func FuzzTokenHeader(f *testing.F) {
 	f.Add("Bearer " + token)
 	server := newRig(f, nil).Server
 	allow := func(r *http.Request, d *response.Dialect) bool {
-		_, known := server.caller(r, routes.Route{Dialect: d})
+		_, known := server.caller(r, routes.Route{Methods: routes.Post(access.Write, nil), Dialect: d})
 		return known
 	}
 	f.Fuzz(func(t *testing.T, header string) {
 		fields := strings.Fields(header)
 		carried := len(fields) == 2 && fields[1] == token
-		r := &http.Request{Header: http.Header{"Authorization": {header}}, URL: &url.URL{}}
+		r := &http.Request{Method: http.MethodPost, Header: http.Header{"Authorization": {header}}, URL: &url.URL{}}
 		if allow(r, nil) && (!carried || !strings.EqualFold(fields[0], "bearer")) {
 			t.Fatalf("allow(%q) = true", header)
 		}
 		_, password, _ := r.BasicAuth()
+		if len(fields) > 1 && strings.EqualFold(fields[0], "token") {
+			_, password, _ = strings.Cut(strings.TrimRight(header, " "), ":")
+		}
 		if allow(r, &response.Dialect{PasswordInQuery: true}) && password != token &&
 			(!carried || !strings.EqualFold(fields[0], "bearer") && !strings.EqualFold(fields[0], "token")) {
 			t.Fatalf("allow(%q) = true for Influx", header)
@@ -397,7 +403,8 @@ func TestStartingNode(t *testing.T) {
 	}
 	withoutPorts := map[string]bool{
 		"GET /livez": true, "GET /readyz": true, "GET /health": true, "GET /metrics": true, "GET /ping": true,
-		"GET /query": true, "POST /query": true,
+		"GET /query": true, "POST /query": true, "GET /ready": true, "POST /api/v2/query": true,
+		"GET /api/v2/orgs": true, "GET /api/v2/buckets": true, "POST /api/v2/buckets": true,
 		"GET /-/healthy": true, "GET /-/ready": true, "POST /-/reload": true, "PUT /-/reload": true,
 		"GET /": true, "GET /ui": true, "GET /ui/": true, "GET /ui/{file}": true, "GET /openapi.yaml": true,
 		"GET /ui/{folder}/{file}": true, "GET /ui/{folder}/{subfolder}/{file}": true,

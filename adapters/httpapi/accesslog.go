@@ -59,6 +59,9 @@ func (s *Server) logAccess(x *response.Exchange, r *http.Request, found routes.R
 	event = event.Str("request_id", x.ID).Str("method", methodLabel(r.Method)).Str("route", x.Route).
 		Int("status", x.Status).
 		Int64("bytes", x.Sent).Dur("duration_ms", duration)
+	if path := wrongPath(x, r); path != "" {
+		event = event.Str("path", path)
+	}
 	event = withAddresses(event, r)
 	if x.Authenticated {
 		event = event.Str("caller", x.Caller.Name())

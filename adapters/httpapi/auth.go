@@ -28,26 +28,44 @@ func unauthenticated(d *response.Dialect, expired access.Caller) error {
 }
 
 // caller authenticates r. It returns false if r has no valid token. Influx clients may use their own authentication
-// schemes.
+// schemes. So may any request that no endpoint serves, so that its error is about the path and not about the token.
 func (s *Server) caller(r *http.Request, to routes.Route) (access.Caller, bool) {
+	_, isServed := to.Methods.Find(r.Method)
 	headers := r.Header.Values("Authorization")
-	if len(headers) == 0 && to.Dialect != nil && to.Dialect.PasswordInQuery {
+	if len(headers) == 0 && (!isServed || (to.Dialect != nil && to.Dialect.PasswordInQuery)) {
 		return s.config.Tokens.Find(queryPassword(r), s.now)
 	}
 	if len(headers) != 1 {
 		return access.Caller{}, false
 	}
 	scheme, token, ok := strings.Cut(headers[0], " ")
-	foreign := to.Influx || to.Dialect != nil
+	token = strings.Trim(token, " ")
+	foreign := to.Influx != nil || to.Dialect != nil || !isServed
 	switch {
 	case !ok:
-	case strings.EqualFold(scheme, "Bearer"), foreign && strings.EqualFold(scheme, "Token"):
-		return s.config.Tokens.Find(strings.Trim(token, " "), s.now)
+	case strings.EqualFold(scheme, "Bearer"):
+		return s.config.Tokens.Find(token, s.now)
+	case foreign && strings.EqualFold(scheme, "Token"):
+		return s.findInfluxToken(token)
 	case (foreign || isBasicRead(r, to)) && strings.EqualFold(scheme, "Basic"):
 		_, password, _ := r.BasicAuth()
 		return s.config.Tokens.Find(password, s.now)
 	}
 	return access.Caller{}, false
+}
+
+// findInfluxToken looks up a token, or user:password as InfluxDB 1.8 defines it. A token may contain a colon itself.
+func (s *Server) findInfluxToken(text string) (access.Caller, bool) {
+	caller, valid := s.config.Tokens.Find(text, s.now)
+	if _, password, hasUser := strings.Cut(text, ":"); hasUser && caller.Name() == "" {
+		return s.config.Tokens.Find(password, s.now)
+	}
+	return caller, valid
+}
+
+func isBearer(r *http.Request) bool {
+	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.EqualFold(scheme, "Bearer")
 }
 
 // isBasicRead reports whether r is a read that may use Basic authentication, as tools that take only a URL do. A

@@ -65,7 +65,8 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 		dropStreamBody(r)
 		op, err := operationOf(found, x, r.Method)
 		if err != nil {
-			return err
+			x.Caller, x.Authenticated = s.caller(r, found) // it may be a sender with the console's URL
+			return explainWrongPath(x, r, err)
 		}
 		return op.Handler(x, r, vars)
 	}
@@ -93,7 +94,10 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	}
 	op, err := operationOf(found, x, r.Method)
 	if err != nil {
-		return err
+		return explainWrongPath(x, r, err)
+	}
+	if found.Influx != nil && !isBearer(r) && !x.Caller.May(op.Scope) {
+		op = routes.Operation{Scope: access.Write, Handler: found.Influx}
 	}
 	if op.Scope == access.Admin {
 		beginAudit(x, r.Method, vars)

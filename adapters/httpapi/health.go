@@ -1,8 +1,8 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
@@ -39,6 +39,11 @@ func (s *Server) readiness(text string) routes.Endpoint {
 	}
 }
 
+// isReady reports whether the readiness probes succeed.
+func (s *Server) isReady(ctx context.Context) bool {
+	return !s.stopping.Load() && s.config.Health.Health(ctx).Ready
+}
+
 // getHealth serves the node's health. The status is 200 unless the node rejects requests, so that problems which only
 // concern an operator do not fail a container's health check.
 func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]string) error {
@@ -54,7 +59,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 	if s.started.Load() {
 		now = s.ports.Now()
 	}
-	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); !strings.EqualFold(scheme, "Bearer") {
+	if !isBearer(r) {
 		h.Status = "pass" // the status that InfluxDB clients expect
 		if h.Rejects {
 			h.Status = "fail"

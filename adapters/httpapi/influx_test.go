@@ -83,6 +83,21 @@ func TestGoldenInflux(t *testing.T) {
 	f("POST", "/query?db=&q=CREATE+DATABASE+telegraf", "")
 	f("POST", "/query", `q=CREATE+DATABASE+%22telegraf%22`, "Content-Type", "application/x-www-form-urlencoded")
 	f("GET", "/query?q=SHOW+DATABASES", "")
+	f("GET", "/query?q=SHOW+DATABASES&db=a%22b", "")
+	f("GET", "/query?q=SHOW+DATABASES&db=raftmetrics", "")
+	f("GET", "/ping?verbose=true", "", "Authorization", "")
+	f("GET", "/ping?verbose=true&u=me&p=wrong", "", "Authorization", "")
+	f("GET", "/ping?verbose=false&u=me", "", "Authorization", "")
+	rg.health.EXPECT().Health(gomock.Any()).Return(healthy)
+	f("GET", "/ready", "")
+	rg.health.EXPECT().Health(gomock.Any()).Return(inbound.Health{Status: inbound.Starting})
+	f("GET", "/ready", "")
+	f("GET", "/api/v2/orgs?org=home", "")
+	f("GET", "/api/v2/buckets?orgID=0000000000000001", "")
+	f("GET", "/api/v2/buckets?name=a%22b", "")
+	f("POST", "/api/v2/buckets", `{"name":"home","retentionRules":[{"everySeconds":60}]}`)
+	f("POST", "/api/v2/buckets", `{}`)
+	f("POST", "/api/v2/query?org=home", `{"query":"buckets()"}`)
 	f("GET", "/query?q=SHOW+MEASUREMENTS", "")
 	f("GET", "/query", "")
 	f("POST", "/write", "m value=1\nm,t=a u=2i 1722513600000000000")
@@ -160,8 +175,10 @@ func TestInfluxWritesArePartial(t *testing.T) {
 	f(mixed, http.StatusBadRequest, `"error":"partial write: invalid_lines dropped=2; line 2: tags.host: is empty`)
 	f(mixed, http.StatusBadRequest, `"stored":1,"not_stored":2}`)
 	f(mixed, http.StatusBadRequest, `(1 of 3 lines are bad); nothing was stored`, admission.HeaderIdempotencyKey, "k")
-	f("ours value=1 1722513600\ntheirs value=1", http.StatusForbidden, `"error":"not yours"`)
-	f("ours value=1\nours value=x", http.StatusBadRequest, "nothing was stored")
+	f("ours value=1 1722513600\ntheirs value=1", http.StatusBadRequest, `"stored":1,"not_stored":1}`)
+	const untimed = "ours value=1\nours value=\nours,host=a value=2"
+	f(untimed, http.StatusBadRequest, `"stored":2,"not_stored":1}`)
+	f(untimed, http.StatusBadRequest, "nothing was stored", admission.HeaderIdempotencyKey, "k")
 }
 
 func TestInfluxQueriesAreBounded(t *testing.T) {
@@ -196,6 +213,11 @@ func TestInfluxAuthenticationSchemes(t *testing.T) {
 		f(path, yes, "token "+token)
 		f(path, yes, basic("anybody", token))
 		f(path, yes, basic("", token))
+		f(path, yes, "Token me:"+token)
+		f(path, yes, "Token :"+token)
+		f(path, no, "Token "+token+":x")
+		f(path, no, "Token me:")
+		f(path, no, "Bearer me:"+token)
 		f(path, no)
 		f(path, no, "Token "+token+"x")
 		f(path, no, "Token")
@@ -265,4 +287,56 @@ func TestLinesAreBounded(t *testing.T) {
 	f(strings.Repeat("m a=1\n", metric.BatchSamplesMax+1), -1, http.StatusRequestEntityTooLarge, `"limit":100000`)
 	defer rg.exhaustBodyBudget(t, "after all that")()
 	f("m a=1", 5, http.StatusServiceUnavailable, "too_many_bytes")
+}
+
+func TestTokenMayContainAColon(t *testing.T) {
+	rg := newRig(t, func(c *Config) {
+		const tokens = "a write with:a-colon\nb write expired-token until=2020-01-01"
+		if err := c.Tokens.Replace([]byte(tokens)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	rg.acceptWrites()
+	f := func(credentials string, status int, want string) {
+		t.Helper()
+		w := rg.do(request("POST", "/api/v2/write", "m a=1", "Authorization", "Token "+credentials))
+		if w.Code != status || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s: %d %s, want %d with %q", credentials, w.Code, w.Body, status, want)
+		}
+	}
+	f("with:a-colon", http.StatusNoContent, "")
+	f("me:with:a-colon", http.StatusNoContent, "")
+	f("me:expired-token", http.StatusUnauthorized, "has expired")
+}
+
+func TestHealthTellsWritersOnlyReadiness(t *testing.T) {
+	rg := newRig(t, scoped(t))
+	f := func(health inbound.Health, authorization string, status int, want string) {
+		t.Helper()
+		if status != http.StatusForbidden && status != http.StatusUnauthorized {
+			rg.health.EXPECT().Health(gomock.Any()).Return(health)
+		}
+		w := rg.do(request("GET", "/health", "", "Authorization", authorization))
+		if w.Code != status || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s: %d %s, want %d with %s", authorization, w.Code, w.Body, status, want)
+		}
+	}
+	const (
+		pass = `{"name":"raftmetrics","status":"pass","message":"ready for writes","version":"1.8.0-raftmetrics"}`
+		fail = `{"name":"raftmetrics","status":"fail","message":"not ready","version":"1.8.0-raftmetrics"}`
+	)
+	for _, authorization := range []string{"Token writer-token", "Token me:writer-token", basic("writer-token")} {
+		f(healthy, authorization, http.StatusOK, pass)
+		f(
+			inbound.Health{Status: inbound.Starting, Message: "waits"},
+			authorization,
+			http.StatusServiceUnavailable,
+			fail,
+		)
+	}
+	f(healthy, "Bearer writer-token", http.StatusForbidden, "missing_scope")
+	f(healthy, "Token wrong", http.StatusUnauthorized, "unauthenticated")
+	for _, authorization := range []string{"Token reader-token", "Token both-token", "Bearer both-token"} {
+		f(healthy, authorization, http.StatusOK, `"node_id":"worker-1"`)
+	}
 }

@@ -381,7 +381,7 @@ paths:
       security: *influx1
       parameters:
         - {name: q, in: query, schema: {type: string}, example: CREATE DATABASE any}
-        - {name: db, in: query, schema: {type: string}, description: Ignored}
+        - {name: db, in: query, schema: {type: string}, description: SHOW DATABASES lists this name}
       responses:
         "200":
           description: The statement has no effect
@@ -394,8 +394,71 @@ paths:
       tags: [Influx]
       summary: Probe for a server
       security: []
+      parameters:
+        - {name: verbose, in: query, schema: {type: string}, description: "With u or p, true gets 200 in place of 204"}
       responses:
+        "200":
+          description: The server is up
+          content: {application/json: {schema: {type: object, required: [version], properties: {version: {type: string}}}}}
         "204": {description: The server is up}
+  /ready:
+    get:
+      operationId: influxReady
+      tags: [Influx]
+      summary: Readiness probe of InfluxDB 2.x
+      security: *agents
+      responses:
+        "200":
+          description: The node is ready
+          content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}
+        default: {$ref: "#/components/responses/InfluxError"}
+  /api/v2/orgs:
+    get:
+      operationId: influxListOrganizations
+      tags: [Influx]
+      summary: Find an organization, as clients do before they write
+      security: *agents
+      parameters:
+        - {name: org, in: query, schema: {type: string}, description: Every name exists}
+      responses:
+        "200":
+          description: One organization
+          content: {application/json: {schema: {type: object, required: [orgs]}}}
+        default: {$ref: "#/components/responses/InfluxError"}
+  /api/v2/buckets:
+    get:
+      operationId: influxListBuckets
+      tags: [Influx]
+      summary: Find a bucket, as clients do before they write
+      security: *agents
+      parameters:
+        - {name: name, in: query, schema: {type: string}, description: Every name exists}
+      responses:
+        "200":
+          description: One bucket
+          content: {application/json: {schema: {type: object, required: [buckets]}}}
+        default: {$ref: "#/components/responses/InfluxError"}
+    post:
+      operationId: influxCreateBucket
+      tags: [Influx]
+      summary: Accept a new bucket, which has no effect
+      security: *agents
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [name], properties: {name: {type: string}}}, example: {name: any}}}
+      responses:
+        "201":
+          description: The bucket, without retention rules
+          content: {application/json: {schema: {type: object, required: [id, name]}}}
+        default: {$ref: "#/components/responses/InfluxError"}
+  /api/v2/query:
+    post:
+      operationId: influxFlux
+      tags: [Influx]
+      summary: Reject a Flux query
+      security: *agents
+      responses:
+        default: {$ref: "#/components/responses/InfluxError"}
 
   /api/v1/write:
     post:
@@ -1845,7 +1908,9 @@ paths:
       operationId: getHealth
       tags: [Health]
       summary: The health of the node
-      description: InfluxDB clients, which send Token or Basic, get pass or fail as the status
+      description: >-
+        InfluxDB clients, which send Token or Basic, get pass or fail as the status. If their token may only write, the
+        response has only name, status, message and version, and follows /readyz.
       security: *agents
       responses:
         "200": &health

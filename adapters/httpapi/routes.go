@@ -16,7 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// routeNone is the route label of requests that match no route.
+// routeNone is the route label of requests that match no route, and of writes to a wrong path.
 const routeNone = "none"
 
 // route builds the table of all routes.
@@ -39,7 +39,9 @@ func (s *Server) route() {
 		"/readyz":       {Methods: routes.Get(access.Anyone, s.readiness("ready")), Open: true, Quiet: true},
 		"/-/healthy":    {Methods: routes.Get(access.Anyone, liveness(healthyText)), Open: true, Quiet: true},
 		"/-/ready":      {Methods: routes.Get(access.Anyone, s.readiness(readyText)), Open: true, Quiet: true},
-		"/health":       {Methods: routes.Get(access.Read, s.getHealth), Influx: true, Quiet: true, Probe: true},
+		"/health": {
+			Methods: routes.Get(access.Read, s.getHealth), Influx: s.influx.Health, Quiet: true, Probe: true,
+		},
 		"/metrics": {Methods: routes.Get(access.ReadAll, s.getMetrics).
 			Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
 		"/metrics/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getLatest)).

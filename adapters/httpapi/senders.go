@@ -3,15 +3,18 @@ package httpapi
 import (
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 )
 
-// The log names up to namedSendersMax rejected senders in each namedSendersPeriod.
+// The log names up to namedSendersMax rejected senders in each namedSendersPeriod. Each wrong path of a sender counts
+// as one, up to namedPathsMax.
 const (
 	namedSendersMax    = 1000
+	namedPathsMax      = 5
 	namedSendersPeriod = 10 * time.Minute
 )
 
@@ -21,7 +24,8 @@ type rejectedSenders struct {
 	mu struct {
 		sync.Mutex
 		since time.Time
-		named map[rejectedSender]bool
+		named map[rejectedSender][]string // the wrong paths, or ""
+		lines int
 	}
 }
 
@@ -33,26 +37,24 @@ func (s *rejectedSenders) name(x *response.Exchange, r *http.Request) string {
 	if forwarded := forwardedFor(r); forwarded != "" {
 		host = forwarded + " via " + host
 	}
-	sender := rejectedSender{host: host, caller: x.Caller.Name(), code: x.Code()}
+	sender, path := rejectedSender{host: host, caller: x.Caller.Name(), code: x.Code()}, wrongPath(x, r)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.mu.since) >= namedSendersPeriod {
 		s.mu.since = time.Now()
-		s.mu.named = map[rejectedSender]bool{}
+		s.mu.named = map[rejectedSender][]string{}
+		s.mu.lines = 0
 	}
-	if s.mu.named[sender] || len(s.mu.named) >= namedSendersMax {
+	paths := s.mu.named[sender]
+	if slices.Contains(paths, path) || len(paths) >= namedPathsMax || s.mu.lines >= namedSendersMax {
 		return ""
 	}
-	s.mu.named[sender] = true
+	s.mu.named[sender] = append(paths, path)
+	s.mu.lines++
 	return host
 }
 
 // isSendersFault reports whether a request has failed for a reason that a retry does not remove.
 func isSendersFault(x *response.Exchange) bool {
 	return x.Fault != nil && x.Status < response.StatusClientClosedRequest && !response.IsOverload(x.Fault)
-}
-
-// isMisdirected reports whether a request may be a write to a wrong path. Scanners have no token.
-func isMisdirected(x *response.Exchange, r *http.Request) bool {
-	return x.Authenticated && x.Route == routeNone && r.Method == http.MethodPost
 }

@@ -100,7 +100,7 @@ func New(config Config) (*Server, error) {
 	observer := config.Observer
 	s.influx, err = influx.New(influx.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded,
-		Skipped: observer.StringFieldsSkipped,
+		Skipped: observer.StringFieldsSkipped, IsReady: s.isReady,
 	})
 	if err != nil {
 		return nil, err

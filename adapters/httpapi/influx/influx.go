@@ -3,6 +3,7 @@
 package influx
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -22,6 +23,8 @@ type Config struct {
 	// that it skipped.
 	Recorded func(samples int)
 	Skipped  func(fields int)
+	// IsReady reports what /readyz does.
+	IsReady func(context.Context) bool
 }
 
 // Ports are the use cases behind the API.
@@ -55,8 +58,14 @@ func (a *API) SetPorts(ports Ports) { a.ports = ports }
 func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 	return routes.Table{
 		"/write":        {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: dialect1},
-		"/api/v2/write": {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: dialect2},
+		"/api/v2/write": {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: Dialect},
 		"/query":        {Methods: routes.Get(access.Known, a.query).Post(access.Known, a.query), Dialect: dialect1},
 		"/ping":         {Methods: routes.Get(access.Anyone, a.ping), Open: true, Quiet: true},
+		"/ready":        {Methods: routes.Get(access.Known, a.ready), Dialect: Dialect, Quiet: true, Probe: true},
+		"/api/v2/query": {Methods: routes.Post(access.Known, rejectFlux), Dialect: Dialect},
+		"/api/v2/orgs":  {Methods: routes.Get(access.Known, listOrganizations), Dialect: Dialect},
+		"/api/v2/buckets": {
+			Methods: routes.Get(access.Known, listBuckets).Post(access.Write, a.createBucket), Dialect: Dialect,
+		},
 	}
 }

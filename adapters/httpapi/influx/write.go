@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -30,10 +29,11 @@ const (
 // ignored are parameters that Influx clients send and that have no meaning here.
 var ignored = []string{"db", "rp", "org", "orgID", "bucket", "consistency", "u", "p"}
 
-// The dialects of InfluxDB's clients.
 var (
+	// Dialect is that of InfluxDB's clients. Both versions understand its errors.
+	Dialect = &response.Dialect{Fail: fail}
+	// dialect1 adds what only the routes of 1.x accept.
 	dialect1 = &response.Dialect{Fail: fail, PasswordInQuery: true}
-	dialect2 = &response.Dialect{Fail: fail}
 )
 
 func fail(x *response.Exchange, r *http.Request, e *fault.Error, message string) {
@@ -66,7 +66,7 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	if err != nil && !errors.Is(err, lineprotocol.ErrBadLines) {
 		return err
 	}
-	atomic := mustBeAtomic(req)
+	atomic := req.Idempotency != nil // the key covers the whole write
 	if err != nil && (atomic || options.RejectStrings) {
 		bad := fault.From(err)
 		return bad.WithKindAndMessage(bad.Kind(), bad.Message()+"; nothing was stored")
@@ -100,14 +100,6 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
-}
-
-// mustBeAtomic reports whether a write must be stored completely or not at all. A sample without a timestamp would be
-// duplicated by a retry, and an idempotency key covers the whole write.
-func mustBeAtomic(req inbound.RecordRequest) bool {
-	return req.Idempotency != nil || slices.ContainsFunc(req.Observations, func(o metric.Observation) bool {
-		return !o.Timed()
-	})
 }
 
 // partialWrite returns the error for a write with lines or samples that can never be stored. It uses InfluxDB's

@@ -28,10 +28,12 @@ type Route struct {
 	Methods Operations
 	Open    bool              // needs no token and does not count as a request in flight
 	Dialect *response.Dialect // nil for native API clients
-	Influx  bool              // also called by InfluxDB clients, with their authentication schemes
 	Tabular bool              // read by spreadsheets and the like, which send a password only after a Basic challenge
 	Quiet   bool              // polled every few seconds, so responses are logged at debug level
 	Probe   bool              // a health check, exempt from the token's concurrency limit
+	// Influx is set for a native read that InfluxDB clients also call, with their authentication schemes. It serves
+	// those whose token may only write.
+	Influx Endpoint
 }
 
 // Table maps patterns to routes.
