@@ -1,5 +1,8 @@
 # What .ci/run and .ci/long share.
 export CI=true # a test whose program is missing fails, and is not skipped
+# The Makefile explains the tag.
+GOFLAGS="$(go env GOFLAGS | sed 's/-tags=[^ ]*//') -tags=pebblegozstd"
+export GOFLAGS
 
 results=()
 failures=0
@@ -37,11 +40,11 @@ finish() {
 	exit 0
 }
 
-# work_ahead TARGET... fills the caches for later steps, with the CPU time that waiting tests leave unused. Those steps
+# work_ahead COMMAND... fills the caches for later steps, with the CPU time that waiting tests leave unused. Those steps
 # follow stop_ahead, do what is left, and report the errors.
 work_ahead() {
 	set -m # a process group of its own, to end it whole
-	nice -n 19 make --keep-going "$@" </dev/null >/dev/null 2>&1 &
+	(renice -n 19 "$BASHPID" && "$@") </dev/null >/dev/null 2>&1 &
 	ahead=$!
 	set +m
 }
@@ -67,21 +70,44 @@ apt_install() {
 	apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@"
 }
 
-# with_release NAME TARGET runs a make target that builds the last release.
+go_test() { tests/go-test.sh "$@"; }
+
+# packages PATTERN... lists the directories of these packages, without those in $except.
+packages() {
+	go list -find -f '{{.Dir}}' "$@" | sed "s|^$PWD|.|" | grep -vxFf <(printf '%s\n' ${except:-})
+}
+
+# chosen slow|random PATTERN... runs the tests of these packages that -short skips or shortens, or that depend on SEED.
+chosen() {
+	local arguments
+	arguments=$(go run ./tests/choose "$1" $(packages "${@:2}")) && go_test -p 3 -parallel 4 -timeout 30m $arguments
+}
+
+# The comparison with a real Prometheus.
+differential() {
+	make bin/prometheus && go_test -timeout 30m -v ./tests/differential -reference "$PWD/bin/prometheus"
+}
+
+# Most of the race detector's time goes into compiling everything again, which is faster without debug information, and
+# without optimizing the Kubernetes client.
+race_flags=(-race -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -N -l')
+
+# with_release NAME COMMAND... is a step that needs bin/released, the last release.
 with_release() {
 	if git cat-file -e "$(cat tests/cluster/release)^{commit}" 2>/dev/null; then
-		step "$1" make "$2"
+		make --question bin/released || step "last release" make bin/released
+		step "$@"
 	else
 		skip "$1" "this clone lacks the last release: git fetch --unshallow gets it"
 	fi
 }
 
-# containers runs a make target that needs a container engine.
+# containers COMMAND... is a step that needs a container engine.
 containers() {
 	if docker version >/dev/null 2>&1; then
 		need mmdebstrap mmdebstrap # for base images where none can be pulled
 		install_missing
-		step "containers" make "$1"
+		step "containers" "$@"
 	else
 		skip "containers" "no container engine responds"
 	fi
@@ -96,8 +122,36 @@ vulnerabilities() {
 	fi
 }
 
+# need_clients notes the third-party programs of the suites that start real nodes.
+need_clients() {
+	need influx influxdb-client # a third-party InfluxDB client, for tests/e2e
+	for exporter in node blackbox postgres; do # for tests/cluster
+		need "prometheus-$exporter-exporter" "prometheus-$exporter-exporter"
+	done
+	need psql postgresql-client # this and the following for tests/postgres
+	need /usr/bin/pg_ctlcluster postgresql
+	need /usr/sbin/pgbouncer pgbouncer
+	need pgcli pgcli
+	need /usr/share/psqlodbc odbc-postgresql
+	need /usr/lib/python3/dist-packages/pyodbc.pyi python3-pyodbc
+	need javac default-jdk-headless
+	need /usr/share/java/postgresql.jar libpostgresql-jdbc-java
+	for module in asyncpg pandas psycopg psycopg2 sqlalchemy; do # of /usr/bin/python3, which need not be the one on PATH
+		need "/usr/lib/python3/dist-packages/$module" "python3-$module"
+	done
+}
+
+# check_usage ARGUMENT... ends the script unless it has no argument, or one of its $parts.
+check_usage() {
+	if [ $# -gt 1 ] || { [ $# = 1 ] && ! printf '%s\n' "${parts[@]}" | grep -xF -- "$1" >/dev/null; }; then
+		echo "usage: $0 [PART], where PART is one of: ${parts[*]}" >&2
+		exit 2
+	fi
+}
+
+check_usage "$@"
 go version
-need mold mold # see the Makefile
+need mold mold # see tests/go-test.sh
 need curl curl # for the examples of the documentation
 need openssl openssl # for those, too
 need jq jq # for those, too

@@ -104,7 +104,7 @@ var causes = map[string]map[string]float64{
 // when its series change. So no alert names a metric or a label that does not exist.
 func TestEachAlertFires(t *testing.T) {
 	if testing.Short() {
-		t.Skip("promtool takes long: run make test-suites")
+		t.Skip("promtool takes long: .ci/run units runs it")
 	}
 	promtool := tool.Find(t, "promtool", "prometheus")
 	rules, err := os.ReadFile(alertsFile)

@@ -18,8 +18,7 @@ import (
 // TestBackfill backfills two rules, one of which reads the other, and compares the result with their expressions at
 // each time. A series ends in between, and begins again.
 func TestBackfill(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("SEED=%d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "2"})
 	err := during(t, n, func() {

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -153,6 +154,7 @@ func TestNodeInMemory(t *testing.T) {
 // TestSmallestMemtableAcceptsLargeBatches writes batches that fill most of MEMTABLE_MEMORY_LIMIT: each makes those
 // before it go to disk at once.
 func TestSmallestMemtableAcceptsLargeBatches(t *testing.T) {
+	tier.Slow(t)
 	n := newNode(t, map[string]string{"DATA_DIR": t.TempDir(), "MEMTABLE_MEMORY_LIMIT": "1MiB"})
 	err := during(t, n, func() {
 		for batch := range 8 {

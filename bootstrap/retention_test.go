@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestRetention starts a node with a retention policy, has it reject samples that are too old, and changes the policy.
@@ -94,6 +95,7 @@ func TestRetention(t *testing.T) {
 // TestOperatorConfirmsAClockJump starts a node whose clock is forty days ahead of its last run. Neither time nor a new
 // policy deletes anything until an operator confirms the clock.
 func TestOperatorConfirmsAClockJump(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	folder := t.TempDir()
 	environment := map[string]string{"DATA_DIR": folder, "SHARDS": "2", "RETENTION": "30d"}

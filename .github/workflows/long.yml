@@ -8,7 +8,11 @@ permissions:
   contents: read
 jobs:
   long:
-    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [search, storage, suites, integrations, operations, package, arm64, network, latency]
+    timeout-minutes: 90
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm
@@ -19,4 +23,4 @@ jobs:
       - uses: actions/setup-go@v6.0.0 # also keeps Go's caches
         with: {go-version: '1.26', check-latest: true}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/long
+      - run: .ci/long ${{ matrix.part }}

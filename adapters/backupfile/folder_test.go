@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestOnlyChangesAreUploaded(t *testing.T) {
@@ -181,7 +182,7 @@ func TestRejectedRunDoesNotSupersede(t *testing.T) {
 }
 
 func TestLaggingListing(t *testing.T) {
-	for seed := range uint64(10) {
+	for _, seed := range testseed.Range(t, 10) {
 		t.Log("seed", seed)
 		r, random := newFolderRig(t), rand.New(rand.NewPCG(seed, 0))
 		for attempt := range 30 {

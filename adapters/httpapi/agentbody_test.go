@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func attribute(key, value string) *common.KeyValue {
@@ -69,6 +70,7 @@ func longWrite(t *testing.T) (body string, samples int) {
 // TestAgentsMaySendLargeBodies matters because agents drop a request that gets 413. If the memory budget is exhausted
 // they get 503 and retry.
 func TestAgentsMaySendLargeBodies(t *testing.T) {
+	tier.Slow(t)
 	rg := newRig(t, nil)
 	stored := 0
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(

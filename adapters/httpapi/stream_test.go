@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // manyFunctions returns the maximum number of aggregations of a query.
@@ -111,7 +112,7 @@ func TestEveryResponseIsJSON(t *testing.T) {
 	samples = []metric.Sample{sample(t, "a", received, 0), sample(t, "a", received+1, 1.7e308)}
 	check(t, "metric=a&agg=rate&window=100ms") // overflows float64, which random samples rarely do
 	functions := strings.Split(manyFunctions(), ",")
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		samples = nil
 		at := received
 		for range rapid.IntRange(0, 6).Draw(r, "samples") {

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestCachedWindowHeads compares cached heads with freshly formatted ones, when groups have different windows and when
@@ -16,7 +17,7 @@ import (
 func TestCachedWindowHeads(t *testing.T) {
 	q := byHostAndHour(t)
 	width := metric.Timestamp(q.Window().Width())
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		groups := rapid.SliceOfN(rapid.SliceOfNDistinct(rapid.Int64Range(-4, 8), 0, 8, rapid.ID), 0, 6).
 			Draw(r, "windows of groups")
 		response := aggregate.Result{Query: q}

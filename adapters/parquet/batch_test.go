@@ -11,11 +11,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestSlicesOfEncodedBatches(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(100) {
+	for _, seed := range testseed.Range(t, 100) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var all chunk.Samples
 		for range 1 + r.IntN(8) {

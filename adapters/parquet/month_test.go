@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // derive gives the view monthly files.
@@ -163,7 +164,7 @@ func TestOddTagsAreSelected(t *testing.T) {
 
 func TestAnyTagsDecode(t *testing.T) {
 	t.Parallel()
-	w := &world{Rand: rand.New(rand.NewPCG(*firstSeed, 0))}
+	w := &world{Rand: rand.New(rand.NewPCG(testseed.Get(t), 0))}
 	text := func() string {
 		return pick(w, "a", "b", ":", ",", "{", "é", `"`) + pick(w, "", "}", "<", " ", `\`, "\u2028")
 	}
@@ -173,10 +174,10 @@ func TestAnyTagsDecode(t *testing.T) {
 		got := must(appendTags(nil, encoded))
 		if len(got) != len(want) ||
 			slices.ContainsFunc(want, func(tag metric.Tag) bool { return !slices.Contains(got, tag) }) {
-			t.Fatalf("seed %d: got %q, want %q", *firstSeed, got, want)
+			t.Fatalf("got %q, want %q", got, want)
 		}
 		if needle := needleOf(must(metric.NewMatchers(want))); !strings.Contains(encoded, needle) {
-			t.Fatalf("seed %d: %s lacks %s", *firstSeed, encoded, needle)
+			t.Fatalf("%s lacks %s", encoded, needle)
 		}
 	}
 }
@@ -184,7 +185,7 @@ func TestAnyTagsDecode(t *testing.T) {
 // TestSumsOfDuckDBAreExact compares with arbitrary precision, bit for bit.
 func TestSumsOfDuckDBAreExact(t *testing.T) {
 	t.Parallel()
-	w := &world{fixture: newFixture(t, Options{}), Rand: rand.New(rand.NewPCG(*firstSeed, 0))}
+	w := &world{fixture: newFixture(t, Options{}), Rand: rand.New(rand.NewPCG(testseed.Get(t), 0))}
 	kinds := map[string]func() float64{
 		"decimals":  func() float64 { return float64(w.IntN(2000)-1000) / 10 },
 		"small":     func() float64 { return w.NormFloat64() * 1e-9 },
@@ -217,7 +218,7 @@ func TestSumsOfDuckDBAreExact(t *testing.T) {
 		p := w.groups(t.Context(), aggregate.QuerySpec{Metric: named(name)})[0].Cells[0].Partial
 		got := fmt.Sprint(p.Count(), must(p.Sum()), p.Min(), p.Max(), w.store.reads("day=") > 0)
 		if want := fmt.Sprint(len(all), sum, slices.Min(all), slices.Max(all), name == "huge"); got != want {
-			t.Errorf("seed %d, %s: got %s, want %s", *firstSeed, name, got, want)
+			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
 }

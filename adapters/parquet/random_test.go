@@ -2,7 +2,6 @@ package parquet
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"maps"
 	"math"
@@ -24,11 +23,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
-)
-
-var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of TestEqualsShards")
-	seeds     = flag.Uint64("seeds", 0, "the number of its seeds; 0 means 3 with -short, else 12")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestEqualsShards compares random queries of an archive with those of a shard that has only the visible samples,
@@ -36,11 +32,12 @@ var (
 // partly lost.
 func TestEqualsShards(t *testing.T) {
 	t.Parallel()
-	n := *seeds
-	if n == 0 {
-		n = map[bool]uint64{true: 3, false: 12}[testing.Short()]
+	tier.Slow(t)
+	seeds := 3
+	if tier.IsLong() {
+		seeds = 12
 	}
-	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+	for _, seed := range testseed.Range(t, seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, seed)

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -13,12 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seed = flag.Uint64("seed", testseed.Get(), "of the random tests")
-
 func random(t *testing.T) *rand.Rand {
 	t.Helper()
-	t.Logf("-seed %d", *seed)
-	return rand.New(rand.NewPCG(*seed, 0))
+	return rand.New(rand.NewPCG(testseed.Get(t), 0))
 }
 
 func TestSimpleQueries(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func testName(t rapid.TB) metric.Metric {
@@ -208,7 +209,7 @@ func TestShiftedWindowsAreSentOrRejected(t *testing.T) {
 }
 
 func TestTableRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		sent := drawQuery(t)
 		want := drawTable(t, sent)
 		q := roundTripQuery(t, sent)
@@ -266,7 +267,7 @@ func roundTripQuery(t *rapid.T, q aggregate.Query) aggregate.Query {
 
 // TestMissingDetailsAreRejected truncates each column in turn.
 func TestMissingDetailsAreRejected(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		q := drawQuery(t)
 		table := drawTable(t, q)
 		m := encodeTable(table, q.Detail())

@@ -18,6 +18,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -108,7 +109,7 @@ func TestCacheIsBounded(t *testing.T) {
 // TestCacheReportsStaleSeries uses responses with random series in random order, some of them duplicated.
 func TestCacheReportsStaleSeries(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		c, before := newCache(), []string{}
 		for _, names := range rapid.SliceOf(rapid.SliceOf(rapid.StringMatching("[a-k]x?"))).Draw(t, "responses") {
 			c.begin()

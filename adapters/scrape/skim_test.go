@@ -20,6 +20,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // listAppender records what is appended, without metadata.
@@ -79,7 +80,7 @@ func TestSkimMatchesParser(t *testing.T) {
 		"1.", "007", "1e", "9007199254740993", `1 # {a="b"} 1`,
 	}
 	skims := 0
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		one := func(of []string) string { return rapid.SampledFrom(of).Draw(t, "one") }
 		seldom := func() bool { return rapid.IntRange(0, 15).Draw(t, "seldom") == 7 }
 		f, caches := rapid.SampledFrom(targets).Draw(t, "target"), [2]*cache{newCache(), newCache()}

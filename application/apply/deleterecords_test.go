@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 type storedValue struct {
@@ -75,7 +76,7 @@ func (s *scraped) checkDeletion(d outbound.Deletion, from, to metric.Timestamp) 
 func TestDeletionsTakeWholeRecords(t *testing.T) {
 	anyKey := rapid.SampledFrom([]string{"m", `m{a="b"}`, `m{a="b",c="d"}`})
 	anyTime := rapid.SampledFrom([]metric.Timestamp{1000, 1001, 1002, 1500, 1999, 2000, 2001, 2003, 2998, 2999})
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newScraped(t)
 		s.replace(outbound.Columns{
 			Keys: []string{"m"}, Series: []uint32{0}, Timestamps: []int64{0}, Values: []float64{1},

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 type deltaPosition struct {
@@ -59,7 +60,7 @@ func (s *scraped) wantSums(want map[deltaPosition]float64) {
 func TestEachDeltaCountsOnce(t *testing.T) {
 	positions := []deltaPosition{{"m", 1000}, {"m", 2000}, {`m{a="b"}`, 1000}, {`m{a="b"}`, 5000}}
 	const ids = 4 // in each position, with the values 1, 2, 1, 2
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newScraped(t)
 		want := map[deltaPosition]float64{}
 		var all []int

@@ -3,7 +3,6 @@ package apply_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -17,8 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var replicasSeed = flag.Uint64("replicas-seed", testseed.Get(), "seed of the test of replicas")
 
 // markedLog returns a log of writes with a mark in every tenth entry, somewhere among its commands; the
 // marks are numbered from 1.
@@ -51,15 +48,15 @@ func at1(sequence uint64) command.Header { return at(1, sequence, sequence) }
 // TestReplicasAreEqualAtEveryMark lets replicas apply one log at their own pace, in pieces and with flushes of their
 // own, while their digests are requested.
 func TestReplicasAreEqualAtEveryMark(t *testing.T) {
-	t.Logf("-replicas-seed=%d", *replicasSeed)
-	log, marks := markedLog(rand.New(rand.NewPCG(*replicasSeed, 0)), 400)
+	seed := testseed.Get(t)
+	log, marks := markedLog(rand.New(rand.NewPCG(seed, 0)), 400)
 	const replicas = 3
 	digests := [replicas][]outbound.ReplicaDigest{}
 	var wg sync.WaitGroup
 	for n := range replicas {
 		wg.Go(func() {
 			var err error
-			if digests[n], err = applyMarked(t.Context(), rand.New(rand.NewPCG(*replicasSeed, uint64(n+1))), log,
+			if digests[n], err = applyMarked(t.Context(), rand.New(rand.NewPCG(seed, uint64(n+1))), log,
 				marks); err != nil {
 				t.Errorf("replica %d: %v", n, err)
 			}

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // slotMillis is the interval of the scrapes in these tests.
@@ -163,7 +164,7 @@ func TestSlotsTakePayloadsWholeAndSpareOwnTimes(t *testing.T) {
 // TestEachSlotKeepsItsFirstSample applies scrapes in any order, of any series, with flushes between them.
 func TestEachSlotKeepsItsFirstSample(t *testing.T) {
 	keys := []string{"m", `m{a="1"}`, `m{a="1",b="2"}`, `n{a="1"}`}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newScraped(t)
 		const slots = 4
 		var first [4][slots]string

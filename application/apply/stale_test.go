@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // replace applies a write of replacing samples.
@@ -28,7 +29,7 @@ func (s *scraped) replace(c outbound.Columns) {
 // below format level 4, whose markers still replace values.
 func TestStaleMarkersReplaceNoValue(t *testing.T) {
 	keys := []string{"m", `m{host="a"}`}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		s := newScraped(t)
 		model := []map[int64]float64{{}, {}}
 		for range rapid.IntRange(1, 8).Draw(t, "writes") {

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -182,7 +183,7 @@ var small = apply.Limits{
 // point, and compares with a machine that applies the same log without a restart. A write's value
 // names its command, so that a sample stored twice shows.
 func TestAnyHistoryAppliesOnce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		restarted, steady := newRig(t, small), newRig(t, small)
 		var log []inbound.Entry
 		var sent [][]byte
@@ -251,7 +252,7 @@ func drawCommand(t *rapid.T, sent [][]byte) []byte {
 // TestAnyBytesHaveOneOutcome applies random and mangled commands to two machines, in entries of
 // different batches: they must agree on everything.
 func TestAnyBytesHaveOneOutcome(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		one, other := newRig(t, small), newRig(t, small)
 		var entries []inbound.Entry
 		for i := range rapid.IntRange(1, 20).Draw(t, "entries") {

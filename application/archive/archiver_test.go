@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -23,18 +22,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var lives = flag.Int("lives", 4, "number of seeds of TestAnyLife")
 
 // TestAnyLife has two leaders archive while clients write, delete, reopen days and change the retention. Calls fail
 // before and after their effect, commands come again late, and clocks are set back. Queries see each sample once.
 func TestAnyLife(t *testing.T) {
-	for seed := range *lives {
+	for _, seed := range testseed.Range(t, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := &life{world: withHistory(t)}
-				l.random = rand.New(rand.NewPCG(uint64(seed), 0))
+				l.random = rand.New(rand.NewPCG(seed, 0))
 				l.leaders = []*Archiver{NewArchiver(l.config()), NewArchiver(l.config())}
 				l.intercept = l.disturb
 				for range 150 {

@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -376,7 +377,7 @@ func TestBodiesRoundTrip(t *testing.T) {
 func TestAnyColumnsRoundTrip(t *testing.T) {
 	var f command.Frame
 	var d command.Decoder
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		keys := rapid.SliceOfNDistinct(rapid.StringN(1, 20, 80), 1, 20, rapid.ID).Draw(t, "keys")
 		var numbers []uint32
 		if rapid.Bool().Draw(t, "numbered") {

@@ -13,14 +13,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestCrowdedTimestampFollowsEveryChange changes the events of one date, which the state machine keeps in memory, by
 // merges, plain writes and deletions, and compares them with a map.
 func TestCrowdedTimestampFollowsEveryChange(t *testing.T) {
 	t.Parallel()
-	const seed, events = 82, 700
-	t.Log("seed", seed)
+	const events = 700
+	seed := testseed.Get(t)
 	r, random := newShardRig(t, 6), rand.New(rand.NewPCG(seed, 0))
 	stored, plain := map[int]int{}, []string{}
 	word := func(id, value int) string { return fmt.Sprintf("a,1,%d,e%d", value, id) }

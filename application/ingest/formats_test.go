@@ -35,6 +35,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -302,7 +303,7 @@ func (p *pipeline) restrictedTo(hosts []string) context.Context {
 // TestEverySampleReachesItsOwnSeries writes in all formats while everything happens that invalidates series numbers.
 func TestEverySampleReachesItsOwnSeries(t *testing.T) {
 	names, hosts := []string{"a", "b", "c"}, []string{"h0", "h1", "h2", "h3"}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{0, 0, 3}).Draw(t, "series limit")
 		level := rapid.SampledFrom([]cluster.FormatLevel{3, 4, 4, 4}).Draw(t, "level")
 		p := newPipeline(t, level, outbound.SeriesLimits{Shard: limit})

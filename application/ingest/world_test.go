@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -270,7 +271,7 @@ func (w *world) stored(batch []metric.Observation) (fewest, most, total int) {
 // TestAnyWritesAreExact runs many writes through one lossy world. In the end each sample of an
 // acknowledged write is stored once, none of a write that stored nothing, and none twice.
 func TestAnyWritesAreExact(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newWorld(t, rapid.IntRange(1, 3).Draw(t, "shards"))
 		w.faults = true
 		type sent struct {
@@ -312,7 +313,7 @@ func TestAnyWritesAreExact(t *testing.T) {
 // TestAnyKeyedWritesAreExact retries writes under their keys, also concurrently and while the format level rises, until
 // they are acknowledged: then each sample is stored once, and every response says the same.
 func TestAnyKeyedWritesAreExact(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		w := newWorld(t, rapid.IntRange(1, 3).Draw(t, "shards"))
 		w.forms = []ingest.KeyForm{ingest.SharedKeys, ingest.JoinedKeys}
 		w.faults = true

@@ -7,17 +7,18 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestRandomHistories draws state changes, failovers and responses. Each firing must arrive once and in order, and the
 // last notification of each alert must show its final state.
 func TestRandomHistories(t *testing.T) {
 	responses := []error{nil, nil, errDown, errRejected, tooMany(0), tooMany(20 * time.Second)}
-	seeds := uint64(20)
+	seeds := 20
 	if testing.Short() {
 		seeds = 3
 	}
-	for seed := range seeds {
+	for _, seed := range testseed.Range(t, seeds) {
 		inWorld(t, func(w *world) {
 			random, fired := rand.New(rand.NewPCG(seed, 0)), map[string][]time.Time{}
 			w.handover = 3 * time.Second

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // pageSample is one sample that a page has, or should have.
@@ -122,7 +123,7 @@ func TestPagesHaveEverySampleOnce(t *testing.T) {
 	unit := rapid.SampledFrom([]int64{
 		1, 1000, 1_000_000, 60_000_000, 3_600_000_000, 86_400_000_000, 70 * 86_400_000_000,
 	})
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		s := newPagedStore(t, poolBytes)
 		from := metric.Timestamp(rapid.Int64Range(-20, 5).Draw(rt, "from"))
 		to := from + metric.Timestamp(unit.Draw(rt, "span")*rapid.Int64Range(0, 40).Draw(rt, "units"))

@@ -9,11 +9,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestStoredPagesHaveEachValueOnce(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		s := newPagedStore(t, poolBytes)
 		want := rapid.SliceOfN(rapid.Int64Range(-1e12, 1e15), 100, 300).Draw(r, "times")
 		slices.Sort(want)

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/retention"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 const (
@@ -137,7 +138,7 @@ func TestANewClusterWaitsWhileClientsContradict(t *testing.T) {
 // TestNoClockAloneAdvancesTheRetentionTime draws jumps of all clocks, pauses and changes of the leader. Clients never
 // say anything.
 func TestNoClockAloneAdvancesTheRetentionTime(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		l := &timeline{clock: retention.NewClock(outbound.RetentionTime{At: began}, 0)}
 		passed := time.Duration(0)
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {

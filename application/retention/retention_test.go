@@ -25,6 +25,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
@@ -379,7 +380,7 @@ func TestNothingIsForgottenTooEarly(t *testing.T) {
 		}
 		names = append(names, n)
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		r := newRig(metric.RetentionPolicy{})
 		k := r.keeper(2)
 		for range rapid.IntRange(1, 8).Draw(t, "steps") {
@@ -420,7 +421,7 @@ func TestNothingIsForgottenTooEarly(t *testing.T) {
 // TestMedianTimes compares the median with its definition: at least half of the clocks show it or more, and
 // more than half show it or less.
 func TestMedianTimes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		raw := rapid.SliceOfN(rapid.Int64Range(-100, 100), 1, 9).Draw(t, "clocks")
 		clocks := make([]metric.Timestamp, len(raw))
 		for i, c := range raw {

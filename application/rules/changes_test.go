@@ -1,8 +1,6 @@
 package rules_test
 
 import (
-	"cmp"
-	"flag"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -17,14 +15,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "the seed of TestRandomChangesOfGroups; 0: SEED, or a fresh one")
-
 // TestRandomChangesOfGroups adds, changes, removes and restores groups, before and after their stale markers are due.
 // In the end the configured rules must be recorded, and all other series must be stale.
 func TestRandomChangesOfGroups(t *testing.T) {
-	seed := cmp.Or(*seedFlag, testseed.Get())
-	t.Logf("-seed %d", seed)
-	for round := range uint64(30) {
+	seed := testseed.Get(t)
+	for round := range testseed.Cases(t, uint64(30)) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, round))
 			w := &world{series: map[string]metric.Series{}, samples: map[string]map[metric.Timestamp]float64{}}

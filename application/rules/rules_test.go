@@ -280,7 +280,7 @@ type engine struct{ *node }
 
 // TestNoEvaluationIsMissedOrRepeated randomizes leaders, failing requests and clocks. Two nodes may lead for a while.
 func TestNoEvaluationIsMissedOrRepeated(t *testing.T) {
-	seed := testseed.Get()
+	seed := testseed.Get(t)
 	rounds := 20
 	if testing.Short() {
 		rounds = 5

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func unavailable() outbound.SendResult {
@@ -38,7 +39,7 @@ func (w *world) want(received int, failure string) {
 }
 
 func TestRepetitionsCostNoSample(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range testseed.Range(t, 20) {
 		inWorld(t, func(w *world) {
 			w.t.Log("seed", seed)
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestAddAllEqualsAdd compares AddAll with repeated Add. Counts and extremes must be equal, and sums within the error
@@ -19,7 +21,7 @@ func TestAddAllEqualsAdd(t *testing.T) {
 			0, 1, -1, 1e300, -1e300, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64,
 		}),
 	)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		before := rapid.SliceOfN(value, 0, 3).Draw(t, "before")
 		values := rapid.SliceOfN(value, 0, 40).Draw(t, "values")
 		var one, all Partial
@@ -62,7 +64,7 @@ func TestAddUnsummedEqualsAdd(t *testing.T) {
 		rapid.Float64Range(-100, 100),
 		rapid.SampledFrom([]float64{0, math.MaxFloat64, -math.MaxFloat64, math.NaN(), math.Inf(1), math.Inf(-1)}),
 	)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var one, all Partial
 		for range 2 {
 			values := rapid.SliceOfN(value, 0, 8).Draw(t, "values")

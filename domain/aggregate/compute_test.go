@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // trace is the samples of one series, ascending by time.
@@ -279,7 +280,7 @@ var anyQuery = rapid.Custom(func(r *rapid.T) aggregate.Request {
 
 // TestResultsMatchNaiveComputation compares all aggregations, for any split of the samples, with a single pass.
 func TestResultsMatchNaiveComputation(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		all := anyTraces.Draw(r, "traces")
 		query := anyQuery.Draw(r, "request")
 		result, _, err := execute(r, query, &all, func() {})

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestStddevPrecision checks deviations that are tiny relative to the values, and values whose squares leave float64's
@@ -31,7 +32,7 @@ func TestStddevPrecision(t *testing.T) {
 		{"large class", 0, 0x1p401},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			rapid.Check(t, func(r *rapid.T) {
+			property.Check(t, func(r *rapid.T) {
 				rnd := rand.New(rand.NewPCG(7, rapid.Uint64().Draw(r, "seed")))
 				all := []trace{{series: seriesOf(r, "a", 0)}, {series: seriesOf(r, "b", 1)}}
 				var values []float64

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestBucketsEqualSamples adds the same samples one by one and as buckets, where those are enough, or
@@ -25,7 +26,7 @@ func TestBucketsEqualSamples(t *testing.T) {
 	}
 	window, _ := calendar.WindowOf(10)
 	enough := 0
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		spec := QuerySpec{Metric: name, Window: window}
 		value := rapid.Map(rapid.IntRange(-3, 12), func(n int) float64 { return float64(n) })
 		if op := Comparison(rapid.IntRange(0, int(NotEqual)).Draw(t, "op")); op != 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // bigBits holds every sum of float64 exactly.
@@ -92,7 +93,7 @@ func TestPartialsInAnySplit(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			rapid.Check(t, func(r *rapid.T) {
+			property.Check(t, func(r *rapid.T) {
 				values := rapid.SliceOfN(c.value, 0, 200).Draw(r, "values")
 				checkPartial(r, partialOf(values), values, c.bound)
 				shuffled := rapid.Permutation(values).Draw(r, "order")
@@ -148,7 +149,7 @@ func TestOverflow(t *testing.T) {
 // a round trip through Parts, however far it overflows on the way.
 func TestSumSurvivesIntermediateOverflow(t *testing.T) {
 	huge := math.MaxFloat64
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		values := rapid.SliceOfN(rapid.SampledFrom([]float64{huge, huge / 2, 1e308, 1, 0.1, -3, 5e-324}), 0, 40).
 			Draw(r, "values")
 		for _, v := range values[:len(values)-len(values)/10] {

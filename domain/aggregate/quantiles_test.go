@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // distributions are shapes of values that a search has to narrow down.
@@ -73,7 +74,7 @@ func quantilesOf(values []float64, aggregations []aggregate.Aggregation) (out []
 func TestQuantilesOfManyValues(t *testing.T) {
 	for _, d := range distributions {
 		t.Run(d.name, func(t *testing.T) {
-			rapid.Check(t, func(r *rapid.T) {
+			property.Check(t, func(r *rapid.T) {
 				all := tracesOf(r, rapid.IntRange(4_500, 15_000).Draw(r, "n"), d.draw)
 				q := mustQuery(r,
 					aggregate.QuerySpec{GroupBy: rapid.SampledFrom([][]string{nil, {"host"}}).Draw(r, "by")})
@@ -107,7 +108,7 @@ func TestQuantilesOfManyValues(t *testing.T) {
 // TestQuantilesWithConcurrentWrites changes the samples between rounds. The result must be the quantile at some point
 // during the search, or the search must report that it did not converge.
 func TestQuantilesWithConcurrentWrites(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		d := rapid.SampledFrom(distributions).Draw(r, "distribution")
 		all := tracesOf(r, rapid.IntRange(5_000, 20_000).Draw(r, "n"), d.draw)
 		aggregations := quantileFunctions[rapid.IntRange(0, len(quantileFunctions)-1).Draw(r, "aggregation"):][:1]

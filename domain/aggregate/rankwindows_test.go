@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const rankedHour, rankedHours = 3600e6, 48
@@ -80,7 +81,7 @@ func TestRankingOfFewGroupsReadsOnce(t *testing.T) {
 }
 
 func TestRankingFromWindowsEqualsThatOfTheWholeRange(t *testing.T) {
-	for seed := range uint64(200) {
+	for _, seed := range testseed.Range(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		hosts := make([][]float64, 1+r.IntN(6))
 		for host := range hosts {

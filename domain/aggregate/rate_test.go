@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // counters returns series that grow by 1 a second, from 20 hours before zero until a time. next gives the time from a
@@ -173,7 +174,7 @@ func TestReplacedPodsAddUpInOpenRange(t *testing.T) {
 
 // TestWindowHasOneRate compares the whole windows of a request with those of one group in a longer range.
 func TestWindowHasOneRate(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		all, window := anyHistories.Draw(r, "series"), mustWindow(r, "6h")
 		rates := func(from, to int64, of []trace) aggregate.Result {
 			q := mustQuery(r, aggregate.QuerySpec{

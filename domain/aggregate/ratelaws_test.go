@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // weekHours is the length of the past range of these tests, which begins at 0.
@@ -41,7 +42,7 @@ func filledRates(t *testing.T, from, until, width int64, groupBy ...string) aggr
 
 // TestLawsOfRates knows no rule for rates, only what must hold between their results.
 func TestLawsOfRates(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		var all []trace
 		for i := range rapid.IntRange(1, 4).Draw(r, "series") {
 			all = append(all, spanning(r, i, 1e6))

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestGroupsDoNotAlias checks the slices that share slabs: each group has the same result as it does alone, and
@@ -20,7 +21,7 @@ func TestGroupsDoNotAlias(t *testing.T) {
 		t.Fatal(err)
 	}
 	aggregations := []aggregate.Aggregation{aggregate.Count, aggregate.Last, aggregate.Stddev, aggregate.Increase}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		spec := aggregate.QuerySpec{
 			Range:   mustRange(t, -40, 40),
 			GroupBy: rapid.SampledFrom([][]string{nil, {"i"}, {"host"}, {"host", "i"}}).Draw(r, "by"),
@@ -80,7 +81,7 @@ func scribble(t aggregate.Table, a aggregate.Result) {
 // in.
 func TestTablesAreSortedByTags(t *testing.T) {
 	q := mustQuery(t, aggregate.QuerySpec{GroupBy: []string{"a", "b"}})
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		value := rapid.SampledFrom([]string{"", " ", "a", "a ", "aa", "b", "ř", "\U0010FFFF"})
 		b := aggregate.NewBuilder(q)
 		for range rapid.IntRange(0, 30).Draw(r, "groups") {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // point is one sample of one group, an integer so that sums compare exactly.
@@ -63,7 +64,7 @@ func TestTablesInAnySplit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		spec := aggregate.QuerySpec{GroupBy: []string{"k"}}
 		if rapid.Bool().Draw(r, "windows") {
 			spec.Window = width

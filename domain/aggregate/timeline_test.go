@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/overtime"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 const (
@@ -95,7 +96,7 @@ func definitionOf(req aggregate.Request, all []trace) overtime.Query {
 // TestTimelinesMatchTheirDefinition compares rates and time-weighted values, for any split of the series, with those of
 // whole series. The windows must also add up to the whole range, so none is missing.
 func TestTimelinesMatchTheirDefinition(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		all, req := anyHistories.Draw(r, "series"), anyTimedRequest.Draw(r, "request")
 		result, _, err := execute(r, req, &all, func() {})
 		if err != nil {
@@ -146,7 +147,7 @@ func checkTimed(r *rapid.T, got aggregate.Value, rate overtime.Rate, held overti
 // TestRankingChangesNoValue checks that a group has the same windows with and without a ranking, although a ranking
 // reads the windows of only its groups.
 func TestRankingChangesNoValue(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		all, req := anyHistories.Draw(r, "series"), anyTimedRequest.Draw(r, "request")
 		req.EndsNow = false // Filled windows then reach now, or a later sample of a ranked group.
 		if len(req.Query.GroupBy()) == 0 {

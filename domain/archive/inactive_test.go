@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // largeDeletion takes a little less than a tenth of DeletionsBytesMax.
@@ -18,6 +19,7 @@ func largeDeletion(n int) *Deletion {
 }
 
 func TestRequiredDeletionIsRecordedOrRejected(t *testing.T) {
+	tier.Slow(t)
 	day := []Version{{Day: 1}}
 	for _, s := range []State{{Former: day}, {Takeover: Takeover{Versions: day}}} {
 		s.Unpurged = []Unpurged{{URL: "/gone", End: 2}} // It takes no room from the others.

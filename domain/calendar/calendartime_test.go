@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func locationNamed(t *testing.T, name string) *time.Location {
@@ -112,7 +113,7 @@ func TestRoundingsAreWholePeriods(t *testing.T) {
 	} {
 		location := locationNamed(t, name)
 		zone := calendar.NewZone(location)
-		rapid.Check(t, func(r *rapid.T) {
+		property.Check(t, func(r *rapid.T) {
 			now := time.Unix(rapid.Int64Range(1.6e9, 2e9).Draw(r, "now"), 0).In(location)
 			if change, _ := now.ZoneBounds(); change.Year() > 2000 && rapid.Bool().Draw(r, "near a change") {
 				now = change.Add(time.Duration(rapid.IntRange(-50, 100).Draw(r, "half hours")) * 30 * time.Minute)

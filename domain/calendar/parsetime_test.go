@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var momentNow = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -90,7 +91,7 @@ func TestParseTimeRejectsInvalidInput(t *testing.T) {
 
 // TestParseTimeRoundTrip formats a time in many ways and parses it back.
 func TestParseTimeRoundTrip(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		const most = 253402300799_999999
 		at := metric.Timestamp(rapid.Int64Range(315532800_000000, most).Draw(r, "at"))
 		next := metric.Timestamp(rapid.Int64Range(int64(at), most).Draw(r, "next"))
@@ -144,7 +145,7 @@ func couldBeDate(text string) bool {
 
 // TestEpochSecondsCompatibility checks that Unix seconds parse as they did before other units were accepted.
 func TestEpochSecondsCompatibility(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		text := strconv.FormatFloat(rapid.Float64Range(315532800, 4e9).Draw(r, "seconds"), 'f',
 			rapid.IntRange(0, 6).Draw(r, "digits"), 64)
 		seconds, err := strconv.ParseFloat(text, 64)

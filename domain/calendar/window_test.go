@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func mustWindow(t interface{ Fatalf(string, ...any) }, text string) calendar.Window {
@@ -81,7 +82,7 @@ func TestWindowStart(t *testing.T) {
 }
 
 func TestWindowsTileTime(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		w, err := calendar.WindowOf(rapid.Int64Range(1, 36525*86400*1_000_000).Draw(r, "width"))
 		if err != nil {
 			r.Fatalf("WindowOf: %v", err)
@@ -151,7 +152,7 @@ func TestCalendarWindowsTileTime(t *testing.T) {
 	} {
 		zones = append(zones, zoneOf(t, name))
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		zone := rapid.SampledFrom(zones).Draw(r, "zone")
 		w, err := calendar.ParseWindowIn(rapid.SampledFrom([]string{"2h", "6h", "1d", "3d", "1w", "1mo", "5mo", "1y"}).
 			Draw(r, "window"), zone)

@@ -9,12 +9,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestNextStepReachesThePlacement drives a model group through random placements: every step must be
 // legal, voters never fall below the smaller of old and new, and the walk ends settled.
 func TestNextStepReachesThePlacement(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		ids := rapid.SliceOfNDistinct(rapid.Uint64Range(1, 9), 1, 5, rapid.ID[uint64])
 		var c cluster.Configuration
 		for _, id := range ids.Draw(rt, "voters") {

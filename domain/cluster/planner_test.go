@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // raft models the Raft groups of a state. Their leaders take every possible step towards the placements.
@@ -161,7 +162,7 @@ func (r *raft) quiesce(rt *rapid.T) {
 // moving to them. It checks that the planner converges on a placement that is complete, distinct, worker-first and
 // balanced within one.
 func TestPlannerConverges(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		factor := rapid.IntRange(1, 4).Draw(rt, "factor")
 		count := rapid.IntRange(1, 7).Draw(rt, "nodes")
 		var nodes []cluster.Node

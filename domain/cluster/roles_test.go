@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // foundRoles founds a cluster of the control nodes c0, c1, … and the workers w0, w1, ….
@@ -53,7 +54,7 @@ func isBalanced(loads map[string]int) bool {
 
 // TestFewWorkersAmongControlNodesGetAnEqualPart founds a cluster with some of the workers, and adds the others.
 func TestFewWorkersAmongControlNodesGetAnEqualPart(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		factor := rapid.IntRange(2, 5).Draw(rt, "factor")
 		workers := rapid.IntRange(0, factor-1).Draw(rt, "workers")
 		founders := rapid.IntRange(0, workers).Draw(rt, "founders")

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestRoundTripAndTruncation reads random fields back, and every proper prefix of them.
 func TestRoundTripAndTruncation(t *testing.T) {
-	const seed = 1
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 500 {
 		u, v := random.Uint64()>>random.IntN(64), int64(random.Uint64())>>random.IntN(64)

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // rowsOf parses words of the form [ID=]VALUE[@MICROSECOND]. A value that is no number is the text of a payload.
@@ -138,7 +139,7 @@ func TestUnionReportsDifferingRows(t *testing.T) {
 // TestUnionInAnyBatches interleaves and repeats the batches of several inputs.
 func TestUnionInAnyBatches(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(300) {
+	for _, seed := range testseed.Range(t, 300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		want, got := map[merge.Row]uint32{}, map[merge.Row]uint32{}
 		inputs := make([][]merge.Row, 3)
@@ -173,7 +174,7 @@ func TestUnionInAnyBatches(t *testing.T) {
 // millisecond has a row without an ID.
 func TestEventsAloneActAsBesideOtherRows(t *testing.T) {
 	t.Parallel()
-	const seed = 82
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	draw := func(ids ...string) []merge.Row {
 		var words []string

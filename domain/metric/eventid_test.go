@@ -13,8 +13,7 @@ const uuid = "0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506"
 
 func TestEventIDsKeepTheirText(t *testing.T) {
 	t.Parallel()
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	texts := []string{uuid, strings.ToUpper(uuid), "größe 1", strings.Repeat("é", metric.EventIDBytesMax/2)}
 	for range 2000 {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // instants are the times of the model: runs of neighbours at both extremes and around zero. Generated intervals do not
@@ -70,7 +71,7 @@ func expectSet(t *rapid.T, what string, got metric.Intervals, want timeSet) {
 }
 
 func TestIntervalAgreesWithModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		a, b := anyInterval.Draw(t, "a"), anyInterval.Draw(t, "b")
 		inA, inB := setOf(a), setOf(b)
 		expect(t, "IsEmpty", a.IsEmpty(), inA == 0)
@@ -91,7 +92,7 @@ func TestIntervalAgreesWithModel(t *testing.T) {
 }
 
 func TestIntervalsAgreeWithModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		given, others := someIntervals.Draw(t, "given"), someIntervals.Draw(t, "others")
 		inS, inOthers := setOf(given...), setOf(others...)
 		s := metric.Coalesce(given, 0)
@@ -114,7 +115,7 @@ func TestIntervalsAgreeWithModel(t *testing.T) {
 }
 
 func TestCoalesceClosesExactlyTheShortGaps(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		given := someIntervals.Draw(t, "given")
 		gap := rapid.SampledFrom([]uint64{0, 1, 2, 3, math.MaxInt64, math.MaxUint64}).Draw(t, "gap")
 		isShort := func(from, to int64) bool {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func variable(format string) (values []string) {
@@ -100,7 +101,7 @@ func TestPatternsAreBoundedTogether(t *testing.T) {
 func TestPreparedPatternsMatchTheSame(t *testing.T) {
 	padding := strings.Repeat(strings.Repeat("x", 1000)+"|", 11)
 	token := rapid.SampledFrom(strings.Fields(`| | | | a b B . ( ) [ ] - \| \\ \Q \E * (?i) [b|a-|]`))
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		pattern := strings.Join(rapid.SliceOfN(token, 4, 12).Draw(t, "pattern"), "")
 		want, err := regexp.Compile("^(?:" + pattern + ")$")
 		if err != nil || metric.PatternStates(pattern) == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestSelection(t *testing.T) {
@@ -96,7 +97,7 @@ func TestRetentionPolicy(t *testing.T) {
 
 // TestListedValues compares patterns that list values, and others of the same characters, with the package regexp.
 func TestListedValues(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		pattern := rapid.StringOfN(rapid.RuneFrom([]rune(`ab.|\()?:-ž`)), 0, 9, -1).Draw(t, "pattern")
 		value := rapid.StringOfN(rapid.RuneFrom([]rune(`ab.|\-ž`)), 1, 3, -1).Draw(t, "value")
 		reference, bad := regexp.Compile(`^(?s:` + pattern + `)$`)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestSeriesKey(t *testing.T) {
@@ -129,7 +130,7 @@ func anySeries(r *rapid.T, label string) (metric.Series, map[string]string) {
 }
 
 func TestSeriesKeyIsInjective(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		a, tagsA := anySeries(r, "a")
 		b, tagsB := anySeries(r, "b")
 		same := a.Name() == b.Name() && maps.Equal(tagsA, tagsB)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // closeText draws strings that are often prefixes of each other and contain the escapes and delimiters of keys.
@@ -34,7 +35,7 @@ func closeSeries(r *rapid.T) metric.Series {
 }
 
 func TestPartsCompareLikeKeys(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		a, b := closeSeries(r), closeSeries(r)
 		want := cmp.Compare(a.Key(), b.Key())
 		if got := metric.CompareSeriesKeys(a.Name(), a.Tags(), b.Name(), b.Tags()); got != want {
@@ -51,7 +52,7 @@ func TestPartsCompareLikeKeys(t *testing.T) {
 }
 
 func TestSeriesRebuildsFromParts(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		want := closeSeries(r)
 		var parts []metric.CheckedTag
 		for i := range want.Tags().Len() {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestParseTimestamp(t *testing.T) {
@@ -49,7 +50,7 @@ func TestParseTimestamp(t *testing.T) {
 }
 
 func TestTimestampRoundTrip(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		micros := rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(r, "micros")
 		ts, err := metric.NewTimestamp(micros)
 		if err != nil {
@@ -95,7 +96,7 @@ func TestFormatMatchesPackageTime(t *testing.T) {
 	for _, at := range []metric.Timestamp{metric.TimestampMax, metric.TimestampMax + 1, metric.TimestampMin - 1} {
 		check(t, at)
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		check(r,
 			metric.Timestamp(rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax)).Draw(r, "at")))
 	})

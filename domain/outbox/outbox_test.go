@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/decbuf"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestCursorsChangeByCompareAndSwap(t *testing.T) {
@@ -38,7 +39,7 @@ func TestCursorsChangeByCompareAndSwap(t *testing.T) {
 }
 
 func TestRecordsRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.Make[outbox.Sample](), 1, 5).Draw(t, "samples")
 		var r outbox.Record
 		for _, s := range want {
@@ -56,7 +57,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 
 // TestRequestsCostNoNewSample sends to a receiver that rejects a whole request for one sample that is out of order.
 func TestRequestsCostNoNewSample(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		const sent = 3 // the newest timestamp of each series in earlier batches
 		var batch []outbox.Sample
 		newest := [2]int64{sent, sent}

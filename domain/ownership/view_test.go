@@ -117,8 +117,7 @@ func TestOwner(t *testing.T) {
 // TestNodesAgree checks that the order of the reports, which differs between nodes, does not matter, and that a task
 // goes to a node that has it.
 func TestNodesAgree(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	traits := []string{"empty", "mute", "failing", "alertmanager", "rejected", "leads", "cut:a", "cut:b", "cut:c"}
 	for range 2000 {

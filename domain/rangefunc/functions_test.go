@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestFunctions checks fixed expected results; tests/promql compares random ones with Prometheus.
@@ -48,7 +49,7 @@ func TestFunctions(t *testing.T) {
 // TestRollupsEqualTheirSamples replaces random hours by rollups, wherever SplitsHour allows it.
 func TestRollupsEqualTheirSamples(t *testing.T) {
 	const hour, perHour, hours = 3600_000_000, 4, 60
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		values := rapid.SliceOfN(rapid.Float64Range(1, 100), perHour*hours, perHour*hours).Draw(t, "values")
 		quarters := func(name string, least, most int64) int64 {
 			return rapid.Int64Range(least, most).Draw(t, name) * 900_000

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func newQuery(tb rapid.TB, step int64, steps int, parts ...rangefunc.Part) rangefunc.Query {
@@ -91,7 +92,7 @@ func naive(f rangefunc.Function, values []float64) float64 {
 
 // TestLongRanges compares ranges of many samples, whose results slide, with those of every sample in them.
 func TestLongRanges(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		whole := rapid.SliceOfN(rapid.IntRange(0, 100), 100, 600).Draw(t, "values")
 		values := make([]float64, len(whole))
 		for i, v := range whole {

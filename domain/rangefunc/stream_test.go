@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // boundedMemory is a memory budget.
@@ -36,7 +37,7 @@ func orPanic[T any](value T, err error) T {
 // TestStreamEqualsCompute passes series in pieces of any length, also with ties across two pieces.
 func TestStreamEqualsCompute(t *testing.T) {
 	const timeMax = 200_000
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		part := rangefunc.Part{
 			Metric: orPanic(metric.New("m")), Aggregation: rangefunc.Sum, Parameter: 0.5,
 			Function: rangefunc.Function(rapid.IntRange(1, int(rangefunc.PredictLinear)).Draw(r, "function")),

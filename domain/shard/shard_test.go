@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var rewrite = flag.Bool("rewrite", false,
@@ -87,7 +88,7 @@ func testPlacements(t *testing.T, version int) {
 }
 
 func TestMetricFindsItsSeries(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		m := mustMap(r, rapid.IntRange(1, shard.CountMax).Draw(r, "count"), rapid.IntRange(1, 5000).Draw(r, "spread"))
 		m = mustVersion(r, m, rapid.IntRange(1, shard.MapVersion).Draw(r, "version"))
 		s := mustSeries(r, fmt.Sprintf(`m%d{h="%d"}`, rapid.Int64().Draw(r, "name"), rapid.Int64().Draw(r, "tag")))
@@ -148,7 +149,7 @@ func TestNewMapRejects(t *testing.T) {
 // TestDoublingSplitsEachShardInTwo pins what splitting shards would rely on: with twice as many shards and the same
 // spread, a series of shard s is in s or s + n.
 func TestDoublingSplitsEachShardInTwo(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		n := rapid.IntRange(1, shard.CountMax/2).Draw(rt, "shards")
 		spread := rapid.IntRange(1, n).Draw(rt, "spread")
 		version := rapid.IntRange(1, shard.MapVersion).Draw(rt, "version")

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestRedact(t *testing.T) {
@@ -40,7 +41,7 @@ func TestRedact(t *testing.T) {
 // TestAnyPasswordIsRedacted puts unescaped passwords into URLs, as users do, and redacts the resulting output of
 // net/url.
 func TestAnyPasswordIsRedacted(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		address := "http://me:" + rapid.StringMatching(`Z[Z1%/?#: "\\&=]{0,8}Z`).Draw(t, "password") + "@host:80/path"
 		text := address
 		if _, err := url.Parse(address); err != nil {

@@ -17,19 +17,14 @@ import (
 	"testing"
 )
 
-// TestCodeTypeChecksForMacOS checks the program and the packages of make test, with their tests, as a build for
+// TestCodeTypeChecksForMacOS checks all packages with their tests, which make test compiles, as a build for
 // darwin/arm64 selects their files. The go command cannot do that on Linux, since cgo would need a C compiler for
 // macOS. So C code and the link are not checked.
 func TestCodeTypeChecksForMacOS(t *testing.T) {
 	if testing.Short() {
 		t.Skip("parses a thousand packages")
 	}
-	args := []string{"list", "-deps", "-test", "-json=Dir,ImportPath,GoFiles,CgoFiles,ImportMap", "."}
-	for _, s := range selectionsOf(t, "test") {
-		for _, folder := range s.folders {
-			args = append(args, "./"+folder)
-		}
-	}
+	args := []string{"list", "-deps", "-test", "-json=Dir,ImportPath,GoFiles,CgoFiles,ImportMap", "./..."}
 	list := exec.CommandContext(t.Context(), "go", args...)
 	list.Dir = root(t)
 	list.Env = append(os.Environ(), "GOOS=darwin", "GOARCH=arm64", "CGO_ENABLED=1")

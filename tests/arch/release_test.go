@@ -4,11 +4,13 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 // TestReleaseSkipsOnlyNamedSteps runs deploy/release.sh in a small repository, with fakes of the programs that build.
 func TestReleaseSkipsOnlyNamedSteps(t *testing.T) {
+	tier.Slow(t)
 	tool.NeedLinux(t, "GNU tar")
 	f := scriptsIn(t, map[string]string{
 		"deploy/release.sh":      read(t, "deploy/release.sh"),

@@ -7,9 +7,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // foreign lists the patterns that no tracked file may contain, because they tie the repository to a machine or a
@@ -31,6 +32,7 @@ var foreign = []struct {
 }
 
 func TestRepositoryIsSelfContained(t *testing.T) {
+	tier.Slow(t)
 	for _, name := range trackedFiles(t) {
 		if filepath.Base(name) == "go.sum" || strings.HasPrefix(filepath.ToSlash(name), "tests/arch/") {
 			continue
@@ -74,31 +76,6 @@ func TestForeignPatternsMatch(t *testing.T) {
 	} {
 		if got := foreignTo(line) != ""; got != want {
 			t.Errorf("foreignTo(%q)=%v, want %v", line, got, want)
-		}
-	}
-}
-
-// TestLongTestsHaveATarget finds the packages whose tests do less with -short. A target of the Makefile must run them
-// without it; make cover does for domain and application.
-func TestLongTestsHaveATarget(t *testing.T) {
-	long := []string{"./tests/cluster", "./tests/discovery", "./tests/docker"} // have targets of their own
-	for _, list := range regexp.MustCompile(`(?m)^(SUITES|SLOW) = .*$`).FindAllString(read(t, "Makefile"), -1) {
-		long = append(long, strings.Fields(list)...)
-	}
-	for _, name := range trackedFiles(t) {
-		folder := filepath.ToSlash(filepath.Dir(name))
-		if !strings.HasSuffix(name, "_test.go") || strings.HasPrefix(folder, "application/") ||
-			strings.HasPrefix(folder, "domain/") {
-			continue
-		}
-		content, err := os.ReadFile(filepath.Join(root(t), name))
-		if err != nil && !os.IsNotExist(err) { // deleted, not yet committed
-			t.Fatal(err)
-		}
-		shorter := bytes.Contains(content, []byte("testing.Short()")) ||
-			bytes.Contains(content, []byte("nodetest.Long(")) || bytes.Contains(content, []byte("contract.Run("))
-		if shorter && !slices.Contains(long, "./"+folder) {
-			t.Errorf("%s checks -short, but neither SUITES nor SLOW in the Makefile names ./%s", name, folder)
 		}
 	}
 }

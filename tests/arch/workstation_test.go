@@ -5,10 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 func TestInstallBuildsOnlyAsTheUser(t *testing.T) {
+	tier.Slow(t)
 	sources := []string{
 		"go.mod", "go.sum", "main.go", "deploy/alerts.yml", "adapters/static/app.js", "application/a.go",
 		"bootstrap/a.go", "domain/a.go", "ports/a.go",

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // hostsOf sets the control node's WORKER_HOSTS to the workers' addresses.
@@ -24,7 +23,6 @@ func hostsOf(f *fleet.Fleet, control *fleet.Node) {
 // TestGrow starts a single node on loopback and stores samples. Then it becomes the control node of two workers, each
 // on a host of its own.
 func TestGrow(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := prepare(t, 2)
 	first := f.Node("c1")
@@ -66,7 +64,6 @@ func expectAddresses(t *testing.T, f *fleet.Fleet, n *fleet.Node) {
 // TestAllNodesMove moves every node of a cluster to another host. The nodes report what they need, and only the control
 // node is given the new addresses.
 func TestAllNodesMove(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	write(t, f.Node("w1"), `{"metric_name":"m","value":1}`)
@@ -91,7 +88,6 @@ func TestAllNodesMove(t *testing.T) {
 
 // TestAnAddressThatOthersCannotReach has a worker advertise an address on which nothing listens.
 func TestAnAddressThatOthersCannotReach(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	n, err := f.AddWorker(t.Context(), "w3")
@@ -143,7 +139,6 @@ func expectCount(t *testing.T, n *fleet.Node, metric string, count int) {
 // TestARemovedNodeEnds removes a running worker, and one that is down during its removal. Both exit again whenever they
 // are restarted.
 func TestARemovedNodeEnds(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 4)
 	expectEnd := func(n *fleet.Node) {

@@ -34,7 +34,7 @@ var awkwardValues = []func(*rand.Rand) float64{
 // nodes have exchanged their programs.
 func TestMixedArchitectures(t *testing.T) {
 	if *foreignFlag == "" {
-		t.Skip("needs -foreign: run make test-arm")
+		t.Skip("needs -foreign: .ci/long arm64 runs it")
 	}
 	f := prepare(t, 2, "STORAGE=duckdb", "SHARDS=3", "RAFTMETRICS_TEST_SEAL_BYTES=4096")
 	foreign, native := f.Node("w1"), f.Node("w2")

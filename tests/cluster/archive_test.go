@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -20,10 +19,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	archiveDays    = flag.Int("archive-days", 10, "days of history in TestArchive")
-	archivePods    = flag.Int("archive-pods", 4, "new pods a day in TestArchive")
-	archiveQueries = flag.Int("archive-queries", 40, "random queries after each phase of TestArchive")
+const (
+	archiveDays    = 10 // of history
+	archivePods    = 4  // new each day
+	archiveQueries = 40 // after each phase
 )
 
 const (
@@ -77,11 +76,10 @@ type archived struct {
 // TestArchive archives a history with churn while nodes are killed, clocks are wrong and the store fails. At any time a
 // query is rejected or has the result of a node without an archive.
 func TestArchive(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	a := startArchived(t)
 	for number := range a.queries.days {
-		lines := historyDay(a.queries.first, number, *archivePods, podsInterval)
+		lines := historyDay(a.queries.first, number, archivePods, podsInterval)
 		a.record(a.Nodes[number%3], "["+strings.Join(lines, ",")+"]", len(lines))
 		a.recordHistograms(number)
 	}
@@ -98,11 +96,11 @@ func TestArchive(t *testing.T) {
 	if got := dropped(); got.After(time.Now().Add(-keptLocally * day)) {
 		t.Errorf("days are dropped before %v, which only a wrong clock allows", got)
 	}
-	a.compare(*archiveQueries, a.Nodes, false)
+	a.compare(testseed.Cases(t, archiveQueries), a.Nodes, false)
 	a.count()
 	a.checkLateSample()
 	a.deleteSome()
-	a.compare(*archiveQueries/2, a.Nodes, false)
+	a.compare(testseed.Cases(t, archiveQueries)/2, a.Nodes, false)
 	verify(t, a.Nodes[0])
 	a.checkLostParts()
 	t.Logf("equal results: %v; late writes by status: %v", a.compared, a.late)
@@ -110,16 +108,12 @@ func TestArchive(t *testing.T) {
 
 func startArchived(t *testing.T) *archived {
 	t.Helper()
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("-seed %d", seed)
+	seed := testseed.Get(t)
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	must(t, os.WriteFile(tokens, []byte("admin admin "+node.Token+"\n"+`web read{app="web"} `+partToken+"\n"), 0o600))
 	a := &archived{store: s3test.Start(t), late: map[int]int{}, compared: map[string]int{}, queries: queryMaker{
-		Rand: rand.New(rand.NewPCG(seed, 0)), days: *archiveDays,
-		first: time.Now().UTC().Truncate(day).AddDate(0, 0, -*archiveDays),
+		Rand: rand.New(rand.NewPCG(seed, 0)), days: archiveDays,
+		first: time.Now().UTC().Truncate(day).AddDate(0, 0, -archiveDays),
 	}}
 	environment := []string{"TOKENS_FILE=" + tokens, "QUERY_MEMORY_LIMIT=32MiB"} // so that PromQL defers series
 	for name, value := range a.store.Env() {

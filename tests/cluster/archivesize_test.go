@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -13,16 +12,15 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
-
-var archiveSizePods = flag.Int("archive-size-pods", 0, "new pods a day in TestArchiveBoundsLocalSize; 0 skips it")
 
 // TestArchiveBoundsLocalSize lets 90 days pass on one node, five at a time, with ARCHIVE_KEEP_LOCAL=7d. Its shard
 // files and its backup must then be at most a fifth larger than after 10 days.
 func TestArchiveBoundsLocalSize(t *testing.T) {
-	if *archiveSizePods == 0 {
-		t.Skip("a measurement: run it with -archive-size-pods 100")
-	}
+	tier.Long(t)
+	pods := testseed.Cases(t, 100) // new each day
 	t.Parallel()
 	const early, late, stride, kept, growthMax, batch = 10, 90, 5, 7, 1.2, 20_000
 	w := &wrongClocks{t: t, folder: t.TempDir()}
@@ -39,7 +37,7 @@ func TestArchiveBoundsLocalSize(t *testing.T) {
 		w.set(offset, n)
 		w.await(n, offset)
 		for number := passed - stride; number < passed; number++ {
-			for lines := range slices.Chunk(historyDay(first, number, *archiveSizePods, 5*time.Minute), batch) {
+			for lines := range slices.Chunk(historyDay(first, number, pods, 5*time.Minute), batch) {
 				w.do(n, http.StatusCreated, http.MethodPost, "/metrics", "["+strings.Join(lines, ",")+"]")
 			}
 		}

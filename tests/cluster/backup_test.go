@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // run executes a command of the program, and returns its exit code and what it printed.
@@ -54,12 +55,12 @@ func single(t *testing.T, dir string, check func(*node.Client)) {
 }
 
 // TestBackupUnderLoad backs up a cluster during writes. The backup is restored as a single node, with another number of
-// shards, and into a directory that then grows into a cluster. -long adds 3 million samples.
+// shards, and into a directory that then grows into a cluster. LONG=1 adds 3 million samples.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	f := form(t, 2, "RETENTION=0,debug_*=7d")
 	batches := 1
-	if *longFlag {
+	if tier.IsLong() {
 		batches = 60
 	}
 	fillSeries(t, f, batches)

@@ -13,13 +13,11 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestCatchUp restarts a node that has missed flushes, behind a slow link, while writes and flushes go on. As soon as
 // it is ready the next node is stopped, which must fail no write.
 func TestCatchUp(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	for name, retention := range map[string]string{"by log": "1GiB", "by snapshot": "0"} {
 		t.Run(name, func(t *testing.T) {

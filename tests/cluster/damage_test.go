@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -17,12 +16,10 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tmpfs"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random queries; 0: SEED, or a fresh one")
 
 // TestDamage takes away or damages files of a node that does not run, under load: it heals from the
 // others when it comes back, and nothing is lost.
@@ -30,11 +27,7 @@ var seedFlag = flag.Uint64("seed", 0, "seed of the damages and of random queries
 //nolint:tparallel // one cluster heals from one damage after the other
 func TestDamage(t *testing.T) {
 	t.Parallel()
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("replay: go test ./tests/cluster -run TestDamage -seed=%d", seed)
+	seed := testseed.Get(t)
 	for i, c := range []struct {
 		name, node string
 		damage     func(t *testing.T, n *fleet.Node, random *rand.Rand)
@@ -59,7 +52,7 @@ func TestDamage(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name != "a bit flipped in a DuckDB file" {
-				nodetest.Long(t)
+				tier.Slow(t)
 			}
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, uint64(i)))
@@ -218,7 +211,6 @@ const (
 
 // TestDiskFull fills a node's small disk. It keeps serving writes and reads, and recovers when space is freed.
 func TestDiskFull(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := prepare(t, 2, "STORAGE=duckdb")
 	n := f.Node("w1")
@@ -252,7 +244,6 @@ func TestDiskFull(t *testing.T) {
 // TestStartOnFullDisk starts a node on a full disk. It serves /livez, reports what it waits for, shuts down on request,
 // and becomes ready once there is space.
 func TestStartOnFullDisk(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	const diskBytes = 192 << 20
 	f := prepare(t, 0, "STORAGE=duckdb")

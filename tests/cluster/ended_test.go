@@ -12,14 +12,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestEndedSeries replaces all pods every day, in shards that have room for little more than one day, and lets some
 // earlier pods return. Meanwhile nodes flush, are killed and lose their disks, and samples are deleted and expire.
 // Every node must have every sample in its own series.
 func TestEndedSeries(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	const days, pods, returning = 12, 160, 40
 	f := form(t, 2, "SERIES_PER_SHARD_MAX=50")

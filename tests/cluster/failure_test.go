@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const pauseLength = 5 * time.Second
 
 // TestFailures breaks nodes under load in every way, at full length each node in each.
 func TestFailures(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)
@@ -29,7 +28,7 @@ func TestFailures(t *testing.T) {
 		{"unheard for 5 s", mute},
 	} {
 		nodes := f.Nodes
-		if !*longFlag {
+		if !tier.IsLong() {
 			nodes = nodes[i%len(nodes):][:1]
 		}
 		for _, n := range nodes {
@@ -108,7 +107,7 @@ func TestKills(t *testing.T) {
 	t.Parallel()
 	kills := 6
 	switch {
-	case *longFlag:
+	case tier.IsLong():
 		kills = 20
 	case testing.Short():
 		kills = 3
@@ -162,10 +161,9 @@ func failOver(tb testing.TB, f *fleet.Fleet, l *fleet.Load, round int) time.Dura
 
 // TestRollingRestart restarts every node gracefully. Clients that use ready nodes see no failure and hardly a pause.
 func TestRollingRestart(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	rounds := 1
-	if *longFlag {
+	if tier.IsLong() {
 		rounds = 5
 	}
 	f := form(t, 2)

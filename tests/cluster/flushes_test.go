@@ -12,14 +12,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestFailingFlushes writes through a leader that cannot flush, far more than its memory may take. Then a second
 // node cannot flush, and finally both can again.
 func TestFailingFlushes(t *testing.T) {
-	if !*longFlag {
-		t.Skip("it writes 14 million samples; run it with -long")
-	}
+	tier.Long(t)
 	t.Parallel()
 	const boundBytes = (16 + 64 + 8) << 20 // the limit, its margin, and the entries in flight
 	f := prepare(t, 2, "STORAGE=duckdb", "SHARDS=2", "MEMTABLE_MEMORY_LIMIT=16MiB")

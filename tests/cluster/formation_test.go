@@ -11,15 +11,14 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestFormation starts three nodes in every order, with pauses that let each wait for the next.
 func TestFormation(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	orders := [][]int{{0, 1, 2}, {1, 2, 0}, {2, 0, 1}}
-	if *longFlag {
+	if tier.IsLong() {
 		orders = append(orders, []int{0, 2, 1}, []int{1, 0, 2}, []int{2, 1, 0})
 	}
 	for _, order := range orders {
@@ -47,7 +46,6 @@ func TestFormation(t *testing.T) {
 
 // TestWaiting checks that, while nodes are missing, each reports which ones it waits for.
 func TestWaiting(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := prepare(t, 2)
 	control, worker := f.Node("c1"), f.Node("w1")
@@ -103,7 +101,6 @@ func expectLog(t *testing.T, n *fleet.Node, texts ...string) {
 //
 //nolint:tparallel // they share a cluster
 func TestRejections(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	t.Run("a worker of another cluster", func(t *testing.T) {
@@ -162,7 +159,6 @@ func TestRejections(t *testing.T) {
 
 // TestRejoin starts nodes with their data again, with any subset of the others up.
 func TestRejoin(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)
@@ -186,7 +182,6 @@ func TestRejoin(t *testing.T) {
 // TestThirdWorker names a third worker at the control node's next start: it takes over what the control
 // node held, while writes go on.
 func TestThirdWorker(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // awaitResponse repeats a request until its response has the status and the text.
@@ -26,7 +25,6 @@ func awaitResponse(t *testing.T, n *fleet.Node, request, body string, status int
 }
 
 func TestCloneIsRejected(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2, "STORAGE=duckdb")
 	original := f.Node("w1")
@@ -48,7 +46,6 @@ func TestCloneIsRejected(t *testing.T) {
 
 // TestSecondCluster replaces the control node by one without hosts, and then follows the manual.
 func TestSecondCluster(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2, "STORAGE=duckdb")
 	control := f.Node("c1")

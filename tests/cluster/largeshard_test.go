@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -12,22 +11,21 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
-
-var shardMBFlag = flag.Int64("shard-mb", 0, "size of the shard that TestLargeShardMoves moves; 0 skips it")
 
 // TestLargeShardMoves replaces a node's disk while writes and flushes go on. The shard must arrive in one snapshot, and
 // the node must not be ready before that.
 func TestLargeShardMoves(t *testing.T) {
-	if *shardMBFlag == 0 {
-		t.Skip("takes minutes; run it with -shard-mb 3000")
-	}
+	tier.Long(t)
+	size := testseed.Cases(t, int64(50e6))
 	t.Parallel()
 	f := form(t, 2, "SHARDS=1", "METRIC_SPREAD=1", "FLUSH_EVERY=3s", "DUCKDB_MEMORY_LIMIT=1GiB")
 	empty := f.Node("w2")
 	empty.Kill()
 	must(t, empty.Wipe())
-	fillShard(t, f.Nodes[0], *shardMBFlag*1e6)
+	fillShard(t, f.Nodes[0], size)
 	l, err := f.StartLoad(context.Background(),
 		fleet.LoadOptions{Shards: 1, Spread: 1, Writers: 8, Pace: pace, Tag: "w"})
 	must(t, err)
@@ -50,7 +48,7 @@ func TestLargeShardMoves(t *testing.T) {
 	t.Logf("ready after %v, %d writes and %d flushes, with %d MB of snapshots and %d MB of shard files",
 		time.Since(began).Round(time.Second), l.Acked()-acked, sumOfMetric(t, f.Nodes[0], flushes)-flushed,
 		received/1e6, stored/1e6)
-	if stored < *shardMBFlag*1e6/2 || received > stored*3/2 {
+	if stored < size/2 || received > stored*3/2 {
 		t.Error("want a node that is ready only with the shard, after one snapshot")
 	}
 	if failed, newest := l.Failures(); failed > failedBefore {

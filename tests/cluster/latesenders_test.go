@@ -34,7 +34,7 @@ const lateSenderGroup = `- name: %s
 // only when that is over. A node fails while the groups wait.
 func TestLateSendersLoseNoPage(t *testing.T) {
 	if *releaseFlag == "" {
-		t.Skip("takes minutes, and needs the last release: run make test-late-senders")
+		t.Skip("takes minutes, and needs the last release: .ci/long operations runs it")
 	}
 	f := func(name string, killed int, isMixed bool) {
 		t.Run(name, func(t *testing.T) {

@@ -14,13 +14,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-var (
-	longFlag    = flag.Bool("long", false, "run each test at its full length")
-	storageFlag = flag.String("storage", "duckdb", "STORAGE of the nodes where a test does not need files")
-)
+var storageFlag = flag.String("storage", "duckdb", "STORAGE of the nodes where a test does not need files")
 
 const (
 	shards = 8
@@ -36,8 +34,8 @@ var pace = 10 * time.Millisecond
 
 const shortPace = 5
 
-// The cluster's latency bounds. They apply with -long, on an idle machine. By default they are multiplied by busySlack,
-// because the tests then look for incorrect behaviour, not for slowness.
+// The cluster's latency bounds. They apply with LONG=1, on an idle machine. Otherwise they are multiplied by
+// busySlack, because the tests then look for incorrect behaviour, not for slowness.
 var (
 	gapMedianMax   = 2500 * time.Millisecond
 	gapWorstMax    = 5 * time.Second
@@ -52,8 +50,12 @@ var (
 const busySlack = 4
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if !*longFlag {
+	tier.SlowSuite(
+		"TestKills", "TestReadYourWrites", "TestAggregatesAgreeWithSignals",
+		"TestQuorumLoss", "TestDamage", "TestWrongClocksDeleteNothing",
+		"TestBackupUnderLoad", "TestRecoverAllThree", "TestNodeWithoutWebhook",
+	)
+	if !tier.IsLong() {
 		for _, limit := range []*time.Duration{
 			&gapMedianMax, &gapWorstMax, &gracefulGapMax, &recoveryMax, &rejectionMax, &returnMax, &silenceMax,
 			&diskGapMax,

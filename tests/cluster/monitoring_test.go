@@ -13,13 +13,11 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestAnyNodeShowsAllRulesAndTargets queries each of three nodes for the rules and targets of the whole cluster, also
 // after one was killed.
 func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "load 7\n")
@@ -83,7 +81,6 @@ func TestAnyNodeShowsAllRulesAndTargets(t *testing.T) {
 // TestClusterScrapesItself sets the rule file of `raftmetrics monitor`. Nodes that join later are scraped, too, and one
 // that is killed is down, until the file is gone.
 func TestClusterScrapesItself(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	through := f.Node("c1").Client

@@ -15,7 +15,6 @@ import (
 
 // TestNodeWait asks under load whether a node can be stopped, while another is sound, behind, cut off and dead.
 func TestNodeWait(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := prepare(t, 2, "STORAGE=duckdb")
 	asked, other := f.Nodes[0], f.Node("w2")

@@ -1,24 +1,22 @@
 package cluster
 
 import (
-	"flag"
 	"fmt"
 	"testing"
 	"time"
-)
 
-var outageMBFlag = flag.Int64("outage-mb", 0, "size of all shards in TestBytesAfterAnOutage; 0 skips it")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
+)
 
 // TestBytesAfterAnOutage stops a node for a minute, in which the others flush. It counts what the node receives until
 // it has caught up, which must be the log that it missed and not the shards.
 func TestBytesAfterAnOutage(t *testing.T) {
-	if *outageMBFlag == 0 {
-		t.Skip("takes minutes; run it with -outage-mb 320")
-	}
+	tier.Long(t)
 	t.Parallel()
 	f := form(t, 2, "SHARDS=4", "METRIC_SPREAD=4", "FLUSH_EVERY=10s")
 	gateway, late := f.Nodes[0], f.Node("w1")
-	fillShard(t, gateway, *outageMBFlag*1e6)
+	fillShard(t, gateway, testseed.Cases(t, int64(20e6)))
 	awaitWhole(t, f)
 	_, err := late.Stop(t.Context())
 	must(t, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // grow starts the first node alone, then grows it into a cluster as in docs/operations/membership.md. It returns when
@@ -39,11 +40,10 @@ func (m *monitored) grow() (restarted time.Time) {
 	return restarted
 }
 
-// TestGrownClusterSurvivesCutLinks grows a monitoring node into three, and then cuts one link at a time. With -long it
+// TestGrownClusterSurvivesCutLinks grows a monitoring node into three, and then cuts one link at a time. With LONG=1 it
 // cuts each link for two minutes in each direction and in both, also in a cluster whose workers were not given the
 // monitoring options.
 func TestGrownClusterSurvivesCutLinks(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	type cut struct {
 		from, to string
@@ -51,7 +51,7 @@ func TestGrownClusterSurvivesCutLinks(t *testing.T) {
 	}
 	cuts, length := []cut{{"w1", "w2", true}, {"c1", "w1", false}}, 15*time.Second
 	variants := []string{"as documented"}
-	if *longFlag {
+	if tier.IsLong() {
 		cuts, length, variants = nil, 2*time.Minute, append(variants, "workers without options")
 		for _, link := range [][2]string{{"w1", "w2"}, {"c1", "w1"}, {"c1", "w2"}} {
 			cuts = append(cuts, cut{link[0], link[1], false}, cut{link[1], link[0], false}, cut{link[0], link[1], true})
@@ -119,7 +119,7 @@ func TestNodeWithoutWebhook(t *testing.T) {
 	if err != nil || !strings.Contains(response.Body, `"accepted":true`) {
 		t.Errorf("test alert through w1: %v, %v", response, err)
 	}
-	if *longFlag {
+	if tier.IsLong() {
 		since := time.Now()
 		m.awaitProblem("receivers_differ", "ALERT_WEBHOOK_URL (c1, w2; w1 without any)")
 		wait(t, 4*alertPeriod)
@@ -130,7 +130,6 @@ func TestNodeWithoutWebhook(t *testing.T) {
 // TestWorkThatNoNodeCanDo kills the only node that has PROMETHEUS_CONFIG. The others say so and stop the heartbeat,
 // although the rules that they have themselves are evaluated.
 func TestWorkThatNoNodeCanDo(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	m := newMonitored(t)
 	m.configure(m.Node("c1"))
@@ -149,13 +148,13 @@ func TestWorkThatNoNodeCanDo(t *testing.T) {
 		}))
 	}
 	awaitTargets(t.Context(), t, m.Fleet, monitoredTargets)
-	if *longFlag {
+	if tier.IsLong() {
 		awaitHeartbeat()
 		m.awaitProblem("prometheus_differs", "(c1; w1, w2 without any)")
 	}
 	m.Node("c1").Kill()
 	m.awaitProblem("monitoring_unassigned", "16 targets and 8 rule groups, configured only on c1")
-	if !*longFlag {
+	if !tier.IsLong() {
 		return // the heartbeat is a minute apart
 	}
 	before := m.heartbeats.Load()
@@ -168,15 +167,10 @@ func TestWorkThatNoNodeCanDo(t *testing.T) {
 }
 
 // TestMonitoringUnderRandomFaults has one misconfigured node at all times, and meanwhile breaks nodes and links at
-// random. With -long it goes through every misconfiguration with every fault.
+// random. With LONG=1 it goes through every misconfiguration with every fault.
 func TestMonitoringUnderRandomFaults(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	m := newMonitored(t)
 	invalid := filepath.Join(t.TempDir(), "invalid.yml")
@@ -187,7 +181,7 @@ func TestMonitoringUnderRandomFaults(t *testing.T) {
 	}
 	faults := []string{"kill", "pause", "cut", "link", "one way"}
 	rounds, faultsPerRound := 1, 2
-	if *longFlag {
+	if tier.IsLong() {
 		rounds, faultsPerRound = len(mistakes), len(faults)
 	}
 	for _, n := range m.Nodes {

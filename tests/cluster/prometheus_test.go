@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // scrapes has Prometheus scrape itself, an exporter, and the nodes, whose series go stale and resume as they restart.
@@ -71,14 +72,13 @@ func balance(t *testing.T, nodes []*fleet.Node) string {
 }
 
 // TestPrometheusWritesWhileNodesCrash has a real Prometheus write to all nodes while one of them is killed and started
-// again. Then the cluster has the samples that Prometheus has. With -long all nodes are, again and again for ten
+// again. Then the cluster has the samples that Prometheus has. With LONG=1 all nodes are, again and again for ten
 // minutes. -prometheus names another version of Prometheus.
 func TestPrometheusWritesWhileNodesCrash(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	interval, down, length, most := "500ms", time.Second, time.Duration(0), 4*time.Minute
-	if *longFlag {
+	if tier.IsLong() {
 		interval, down, length, most = "1s", 5*time.Second, 10*time.Minute, 20*time.Minute
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), most)

@@ -7,14 +7,14 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestBytesToGateway counts what a node without replicas receives from five workers for aggregations, and for
 // statements and queries that need the samples.
 func TestBytesToGateway(t *testing.T) {
-	if !*longFlag {
-		t.Skip("starts six nodes: run with -long")
-	}
+	tier.Long(t)
 	const series, samples, begin, end = 600, 1440, sqlBegin, sqlBegin + 1440*15
 	f := form(t, 5)
 	gateway := f.Nodes[0]

@@ -10,12 +10,10 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestLostLogsDestroyNothing damages the log of one node, which heals, and then those of all three.
 func TestLostLogsDestroyNothing(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2, "STORAGE=duckdb")
 	l := load(t, f)
@@ -62,7 +60,6 @@ func TestLostLogsDestroyNothing(t *testing.T) {
 
 // TestQuarantineYieldsItsSpace loses the log of a node whose replicas take two thirds of its disk.
 func TestQuarantineYieldsItsSpace(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := prepare(t, 2, "STORAGE=duckdb")
 	n := f.Node("w1")

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -22,15 +21,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/radosgw"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
-
-var radosgwFlag = flag.Bool("radosgw", false, "run TestRadosgw")
 
 // TestRadosgw runs backups and the archive against a real S3 server.
 func TestRadosgw(t *testing.T) {
-	if !*radosgwFlag {
-		t.Skip("needs -radosgw")
-	}
+	tier.Long(t)
 	s3 := radosgw.Start(t)
 	t.Run("fourteen backups", func(t *testing.T) { testFourteenBackups(t, s3) })
 	t.Run("archive and schedule", func(t *testing.T) { testArchiveAndSchedule(t, s3) })
@@ -217,7 +213,6 @@ func (n *nights) disturb(night int, through *fleet.Node) {
 func testFourteenBackups(t *testing.T, s3 *radosgw.Server) {
 	t.Helper()
 	const seed, daysBefore, backups = 1, 10, 14
-	t.Log("seed", seed)
 	f := form(t, 2, "STORAGE=duckdb", "SHARDS=2", "RAFTMETRICS_TEST_SEAL_BYTES=1000000")
 	n := &nights{t: t, s3: s3, fleet: f, random: rand.New(rand.NewPCG(seed, 0))}
 	for range daysBefore {

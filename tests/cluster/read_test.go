@@ -11,7 +11,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestReadYourWrites writes through one node and reads at once through another.
@@ -19,7 +19,7 @@ func TestReadYourWrites(t *testing.T) {
 	t.Parallel()
 	times := 1000
 	switch {
-	case *longFlag:
+	case tier.IsLong():
 		times = 10_000
 	case testing.Short():
 		times = 400
@@ -161,7 +161,6 @@ func expectRejection(t *testing.T, n *fleet.Node, method, path, body string) {
 
 // TestLevels reads with weaker consistency levels, which any node serves and reports.
 func TestLevels(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // recovered starts the node in dir alone, and checks that it has what was acknowledged to the load.
@@ -40,7 +39,6 @@ func content(t *testing.T, dir string) map[string]string {
 
 // TestRecoverOneOfThree loses two of three nodes with their disks, and later a part of the third.
 func TestRecoverOneOfThree(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	l := load(t, f)

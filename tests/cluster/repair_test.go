@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // add requests that the control node add a worker.
@@ -24,7 +23,6 @@ func add(t *testing.T, f *fleet.Fleet, worker *fleet.Node) (status int, body str
 // TestDeathWhileFilled kills a worker while replicas move to it, removes it, and expects full replication on the
 // original nodes. Before that, a worker that could not start in this cluster is rejected.
 func TestDeathWhileFilled(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2, "REPAIR_AFTER=10s")
 	misfit, err := f.AddWorker(t.Context(), "w8")

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -17,11 +16,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var incidentsFlag = flag.Int("incidents", 6, "incidents of TestRoutingUnderFaults; the full size is 100")
 
 const (
 	incidentHosts = 50
@@ -71,7 +67,6 @@ type routedFleet struct {
 
 func newRoutedFleet(t *testing.T) *routedFleet {
 	t.Helper()
-	nodetest.Long(t)
 	f := &routedFleet{monitored: &monitored{t: t}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m := routedMessage{at: time.Now()}
@@ -195,12 +190,8 @@ func (f *routedFleet) tally(incidents int, faults []injectedFault) (sum routingT
 // notified once with all of its alerts, and resolved once.
 func TestRoutingUnderFaults(t *testing.T) {
 	t.Parallel()
-	f, incidents := newRoutedFleet(t), *incidentsFlag
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("-seed %d", seed)
+	f, incidents := newRoutedFleet(t), testseed.Cases(t, 6)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	first := time.Now().Add(10 * time.Second).Truncate(time.Second)
 	var lines strings.Builder

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // ruleGroups are the groups of the test. Each counts its own evaluations, so that one too many shows as well as one
@@ -150,16 +150,14 @@ func checkEvaluations(
 // Alertmanager is notified once when each alert fires and resolves. The alerts outlast a failover, because one that
 // resolves during it is never sent.
 func TestRulesSurviveFailover(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	interval, period, rounds, rest := time.Second, 20*time.Second, 3, time.Second
-	if *longFlag {
+	if tier.IsLong() {
 		interval, period, rounds, rest = 5*time.Second, time.Minute, 30, 5*time.Second
 	}
 	am := newAlertmanager(t)
 	w := ruled(t, interval, period, am)
-	seed := testseed.Get()
-	t.Logf("SEED=%d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	breaks := []func(*testing.T, *fleet.Fleet, *fleet.Node){freezeProcess, isolate, cutOff, mute}
 	for i := range rounds {
@@ -182,10 +180,9 @@ func TestRulesSurviveFailover(t *testing.T) {
 // TestRulesAfterAnOutage takes the quorum down for a while. The remaining node sends nothing, and the rules catch up
 // afterwards.
 func TestRulesAfterAnOutage(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	interval, outage := time.Second, 15*time.Second
-	if *longFlag {
+	if tier.IsLong() {
 		interval, outage = 5*time.Second, 10*time.Minute
 	}
 	am := newAlertmanager(t)

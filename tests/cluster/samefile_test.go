@@ -193,7 +193,6 @@ func startExporter(ctx context.Context, t *testing.T, command string, environmen
 // TestSameFileAsPrometheus gives a node and a Prometheus the same file and the same exporters. Then both have the same
 // series with the same labels and values. -prometheus names another version of Prometheus.
 func TestSameFileAsPrometheus(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), healMax)

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -20,11 +19,9 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
-
-var scrapesFlag = flag.Duration("scrapes", time.Hour, "with -long, how long TestScrapesWhileNodesFail scrapes")
 
 const (
 	scrapeEvery = 5 * time.Second
@@ -58,14 +55,12 @@ func clocks(t *testing.T, targets int) string {
 }
 
 // TestScrapesWhileNodesFail scrapes targets from three nodes, which are killed, frozen or partitioned in turn. Each
-// series still has one sample per interval. With -long there are 200 targets for an hour, or for the duration of
-// -scrapes.
+// series still has one sample per interval. With LONG=1 there are 200 targets for an hour, times CASES.
 func TestScrapesWhileNodesFail(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	targets, length, every := 30, 75*time.Second, 25*time.Second
-	if *longFlag {
-		targets, length, every = 200, *scrapesFlag, time.Minute
+	if tier.IsLong() {
+		targets, length, every = 200, testseed.Cases(t, time.Hour), time.Minute
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), length+length/4+2*healMax)
 	defer cancel()
@@ -76,8 +71,7 @@ func TestScrapesWhileNodesFail(t *testing.T) {
 		beside = startPair(ctx, t, config)
 	}
 	awaitTargets(ctx, t, f, targets)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	began := time.Now()
 	breaks := map[string]int{}
@@ -127,15 +121,13 @@ func awaitTargets(ctx context.Context, t *testing.T, f *fleet.Fleet, targets int
 // TestScrapesWhileNodesStutter freezes all nodes repeatedly, as on overloaded machines. Leaders change while scrapes
 // are late and their writes are in flight. A scrape may then be missing, but none is duplicated.
 func TestScrapesWhileNodesStutter(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	const targets, length = 100, time.Minute
 	ctx, cancel := context.WithTimeout(t.Context(), length+3*healMax)
 	defer cancel()
 	f := form(t, 2, "PROMETHEUS_CONFIG="+clocks(t, targets))
 	awaitTargets(ctx, t, f, targets)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	began := time.Now()
 	var nodes errgroup.Group
 	for i, n := range f.Nodes {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 const (
@@ -104,7 +103,6 @@ func lengthenLogs(t *testing.T, c *node.Client) {
 // TestSealedHistorySurvives takes sealed files through the replacement of a node, a backup, resharding, and the loss
 // of every head.
 func TestSealedHistorySurvives(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2, "STORAGE=duckdb", "SHARDS=2", "RAFT_LOG_RETENTION_LIMIT=0", "RAFTMETRICS_TEST_SEAL_BYTES=4096")
 	for day := range sealedDays {

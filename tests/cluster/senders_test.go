@@ -13,7 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -64,7 +63,6 @@ func (s sender) awaitOutput(t *testing.T, want string) {
 
 // TestTutorialSendersCountExactly kills the senders' node while they write, and then a second one.
 func TestTutorialSendersCountExactly(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	const batch = 1000
 	commands := tool.Senders(t)

@@ -5,14 +5,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestSettingsShowOnEveryNode reads what an import relies on, just after a change. The fourth node is outside the meta
 // group, and learns of changes only by its reports.
 func TestSettingsShowOnEveryNode(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f, store := form(t, 3), t.TempDir()
 	for i, through := range f.Nodes {

@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestSlowDisks slows down the disks of three nodes that take writes, scrape and alert. It stalls one disk, and with
-// -long each in turn; then each takes 2 s for an fsync, and then all take 300 ms.
+// LONG=1 each in turn; then each takes 2 s for an fsync, and then all take 300 ms.
 func TestSlowDisks(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	m := newMonitored(t)
 	for _, n := range m.Nodes {
@@ -29,7 +28,7 @@ func TestSlowDisks(t *testing.T) {
 	awaitTargets(t.Context(), t, m.Fleet, monitoredTargets)
 	writers := load(t, m.Fleet)
 	since := time.Now()
-	if *longFlag {
+	if tier.IsLong() {
 		for _, delay := range []time.Duration{fleet.Stalled, 2 * time.Second} {
 			for _, n := range m.Nodes {
 				m.failDisk(n, delay, writers)
@@ -68,7 +67,7 @@ func (m *monitored) failDisk(victim *fleet.Node, delay time.Duration, writers *f
 		must(t, expectReady(t.Context(), n, n != victim))
 		must(t, fleet.Await(t.Context(), recoveryMax, func(ctx context.Context) error { return writeAndRead(ctx, n) }))
 	}
-	if *longFlag {
+	if tier.IsLong() {
 		wait(t, alertPeriod-time.Since(began))
 	}
 	gap := m.longestGap(writers, began)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // sqlSample is a sample in seconds since its metric's begin.
@@ -33,7 +32,6 @@ const (
 
 // TestSQL sends each query to another node of a cluster, and compares the result with one computed from the export.
 func TestSQL(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	f := form(t, 2)
 	writeForSQL(t, f.Nodes[0])

@@ -1,10 +1,8 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -21,16 +19,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var statementsFlag = flag.Int("statements", 4, "random statements of TestRandomSQL for each cluster and storage")
-
 // TestRandomSQL runs random statements twice: as they are, and with the metric below a LIMIT. That hides it from the
-// pushdown and from the selection of samples, so DuckDB computes the second result from all samples. -seed repeats a
-// run.
+// pushdown and from the selection of samples, so DuckDB computes the second result from all samples.
 func TestRandomSQL(t *testing.T) { //nolint:tparallel // one cluster at a time
-	nodetest.Long(t)
 	t.Parallel()
-	seed := cmp.Or(*seedFlag, testseed.Get())
-	t.Logf("-seed %d", seed)
+	seed := testseed.Get(t)
 	t.Run("one node", func(t *testing.T) {
 		p, err := node.Start(t.Context(), nodetest.Binary(), t.TempDir())
 		must(t, err)
@@ -70,8 +63,8 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 		} else {
 			post(t, clients[0], "/write?precision=us", g.samples())
 		}
-		pushed, rows := 0, 0
-		for i := range *statementsFlag {
+		statements, pushed, rows := testseed.Cases(t, 4), 0, 0
+		for i := range statements {
 			c := clients[i%len(clients)]
 			text, pushable := g.statement()
 			plain := strings.ReplaceAll(text, "$table", oneOf(g, "m", "public.m"))
@@ -89,7 +82,7 @@ func compareSQL(t *testing.T, seed uint64, clients ...*node.Client) {
 				t.Errorf("%s\n%.300s, want that the nodes compute it", plain, plan)
 			}
 		}
-		t.Logf("%s: %d statements, %d of them fit for pushdown, %d rows", storage, *statementsFlag, pushed, rows)
+		t.Logf("%s: %d statements, %d of them fit for pushdown, %d rows", storage, statements, pushed, rows)
 	}
 }
 

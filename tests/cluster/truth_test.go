@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const truthQueries = 60 // of each kind, in each place of the samples
@@ -46,7 +47,7 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 		t.Run(fmt.Sprint("nodes=", workers+1), func(t *testing.T) {
 			t.Parallel()
 			if workers > 0 {
-				nodetest.Long(t)
+				tier.Slow(t)
 			}
 			store := s3test.Start(t)
 			w := startTruth(t, workers, store)
@@ -64,8 +65,7 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 
 func startTruth(t *testing.T, workers int, store *s3test.Server) *truth {
 	t.Helper()
-	seed := cmp.Or(*seedFlag, testseed.Get()+uint64(workers))
-	t.Logf("-seed %d", seed)
+	seed := testseed.Get(t) + uint64(workers)
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	must(t, os.WriteFile(tokens, []byte("admin admin "+node.Token+"\n"+`web read{app="web"} `+partToken+"\n"), 0o600))
 	// The archive needs old signals, and a clock that does not look unset.

@@ -10,5 +10,4 @@ trap 'rm -rf "$folder"' EXIT
 module=github.com/raftmetrics/raftmetrics
 level=$(awk -F '"' '/^var supported = / { print $2 + 1 }' application/cluster/meta/level.go)
 go build -ldflags "-w -X $module/bootstrap.tagged=next -X $module/application/cluster/meta.supported=$level" -o "$folder/next" .
-go run ./tests/summary go test -json -count=1 -vet=off -timeout 20m -v -run '^TestUpgrade' ./tests/cluster \
-	-binary "$folder/next" -release "$release"
+tests/go-test.sh -timeout 20m -v -run '^TestUpgrade' ./tests/cluster -binary "$folder/next" -release "$release"

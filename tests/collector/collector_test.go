@@ -1,4 +1,4 @@
-// Package collector runs deploy/otel-collector.yml in real OpenTelemetry Collectors: make test-collector.
+// Package collector runs deploy/otel-collector.yml in real OpenTelemetry Collectors.
 package collector
 
 import (
@@ -30,7 +30,7 @@ var collectorFlag = flag.String("collector", "", "the program built from ./otelc
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *collectorFlag == "" {
-		fmt.Println("skipped: these tests need -collector; run make test-collector")
+		fmt.Println("SKIPPED: needs -collector: .ci/long integrations runs it")
 		return
 	}
 	os.Exit(nodetest.Run(m))

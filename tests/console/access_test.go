@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // pale finds text with a contrast ratio below 4.5.
@@ -85,7 +85,7 @@ const focused = "(document.activeElement.ariaLabel ?? document.activeElement.tex
 
 // TestTheFocusStays hides a line, sorts, and changes a dashboard with the keyboard.
 func TestTheFocusStays(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	load(t, p, "load,host=a value=1", "load,host=b value=0", "load,host=c value=-5")
 	u := open(t, p.URL)

@@ -2,7 +2,6 @@ package console
 
 import (
 	"errors"
-	"flag"
 	"math/rand/v2"
 	"net/http"
 	"testing"
@@ -10,25 +9,21 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
-)
-
-var (
-	agreementSeed    = flag.Uint64("agreement-seed", 1, "the seed of TestInterfacesAgree")
-	agreementQueries = flag.Int("agreement-queries", 32, "the number of its queries")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestInterfacesAgree runs random queries of each kind of data through every read interface, and compares the results
 // with exact arithmetic. The data spans the end of a month and of daylight saving time in Europe and America. Along the
 // way events are corrected, and samples move from memory to files.
 func TestInterfacesAgree(t *testing.T) {
-	nodetest.Long(t)
-	t.Logf("seed %d", *agreementSeed)
+	tier.Long(t)
 	server := serve(t)
 	c := server.NewClient(1)
 	defer c.Close()
 	u := open(t, server.URL)
 	g := oracle.Generator{
-		Rand: rand.New(rand.NewPCG(*agreementSeed, 0)),
+		Rand: rand.New(rand.NewPCG(testseed.Get(t), 0)),
 		From: time.Date(2025, 10, 18, 0, 0, 0, 0, time.UTC), Until: time.Date(2025, 11, 10, 0, 0, 0, 0, time.UTC),
 	}
 	for _, name := range []string{"UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata"} {
@@ -46,14 +41,14 @@ func TestInterfacesAgree(t *testing.T) {
 		"CLI": oracle.CLI(nodetest.Binary()), "console": oracle.Console(u.page),
 	}
 	answered := map[string]int{}
-	numbers, wrong := 0, 0
-	for i := range *agreementQueries {
+	queries, numbers, wrong := testseed.Cases(t, 32), 0, 0
+	for i := range queries {
 		if i%8 == 4 {
 			corrections := g.Corrections(model[oracle.Events])
 			model.Replace(oracle.Events, corrections)
 			u.must(oracle.Replace(t.Context(), c, oracle.Events, corrections))
 		}
-		if i%8 == 0 && i > *agreementQueries/3 {
+		if i%8 == 0 && i > queries/3 {
 			if r, err := c.Do(t.Context(), http.MethodPost, "/cluster/flush", ""); err != nil || r.Status >= 300 {
 				t.Fatalf("flush: %+v, %v", r, err)
 			}
@@ -75,5 +70,5 @@ func TestInterfacesAgree(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d queries, answered by %v: %d numbers, %d differences", *agreementQueries, answered, numbers, wrong)
+	t.Logf("%d queries, answered by %v: %d numbers, %d differences", queries, answered, numbers, wrong)
 }

@@ -11,8 +11,7 @@ import (
 // seededRandom defines random(n), which returns a whole number below n.
 func seededRandom(t *testing.T) string {
 	t.Helper()
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	return fmt.Sprintf("let seed = %d; const random = (n) => (seed = seed * 48271 %% 2147483647) %% n;", seed)
 }
 

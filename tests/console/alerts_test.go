@@ -12,7 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // alertingFiles relabel alerts, so that the two APIs show different labels. No receiver has an integration.
@@ -47,7 +47,7 @@ groups:
 
 // TestAlerts follows the person on call from the first rule through an incident.
 func TestAlerts(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	environment := make([]string, 0, len(alertingFiles)+1)
 	environment = append(environment, "BIND_ADDR=127.0.0.1") // with TOKENS_FILE, the default is all interfaces
 	for option, content := range alertingFiles {

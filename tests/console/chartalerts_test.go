@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // panelConditions has what a user enters for each built-in panel. It holds only in the incident of a world.
@@ -106,11 +107,11 @@ func scenarios() (all []scenario) {
 var shortAlerts = []string{"Hosts: Filesystem used", "gauge: a peak is ignored", "counter: one crosses"}
 
 // TestChartAlerts makes a rule of every chart, and lets the rule engine judge them all on one incident that begins
-// between two evaluations. With -short it takes few charts, and a group with a short interval, whose query_offset
+// between two evaluations. Without LONG=1 it takes few charts, and a group with a short interval, whose query_offset
 // spares the rules their wait for late samples.
 func TestChartAlerts(t *testing.T) {
 	group := &rule.Group{File: "api/console", Name: "default", Interval: time.Minute}
-	if testing.Short() {
+	if !tier.IsLong() {
 		group.Interval = 4 * time.Second
 		group.QueryOffset = time.Minute
 	}
@@ -119,7 +120,7 @@ func TestChartAlerts(t *testing.T) {
 	w := &world{scrape: group.Interval / 4, counts: map[string]float64{}}
 	w.next = time.Now().Add(-80*w.scrape - group.QueryOffset).Truncate(w.scrape)
 	w.writeUntil(u, time.Now().Add(-group.QueryOffset))
-	if testing.Short() {
+	if !tier.IsLong() {
 		u.ruleRequest(http.MethodPut, "/rules/console", fmt.Sprintf(
 			"groups: [{name: default, interval: %v, query_offset: %v, rules: [{record: one, expr: vector(1)}]}]",
 			group.Interval, group.QueryOffset))
@@ -132,7 +133,7 @@ func TestChartAlerts(t *testing.T) {
 	}
 	trios := scenarios()
 	all = slices.DeleteFunc(append(all, trios...), func(s scenario) bool {
-		return testing.Short() && !slices.Contains(shortAlerts, s.title)
+		return !tier.IsLong() && !slices.Contains(shortAlerts, s.title)
 	})
 	name := func(i int) string { return fmt.Sprintf("Chart%02d", i) }
 	pendingFor := fmt.Sprintf("%.0fs", group.Interval.Seconds())

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // schedule describes three hosts with the constant values 10, 20 and 90, each scraped at an offset of its own. Each
@@ -97,7 +97,7 @@ func (u *user) wantFlat(search, mode string, want, tolerance float64) drawnChart
 }
 
 func TestChartsDoNotMislead(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	now := time.Now()
 	var body strings.Builder

@@ -5,11 +5,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestClusterPageShowsFailover kills a node and restarts it.
 func TestClusterPageShowsFailover(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	f, err := fleet.New(t.Context(), fleet.Options{
 		Binary: nodetest.Binary(), Folder: t.TempDir(), Workers: 2, Direct: true,
 		Environment: []string{"DUCKDB_MEMORY_LIMIT=256MiB", "DUCKDB_THREADS=1"},

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // Expressions about the dashboard that is shown.
@@ -32,7 +33,7 @@ const (
 const viewerToken = "a-token-that-views-dashboards"
 
 func TestDashboards(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(tokens, []byte("viewer read "+viewerToken+"\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const exposed = `# HELP jobs_done Jobs that <b>ended.
@@ -51,7 +51,7 @@ func TestExploreFromEmpty(t *testing.T) {
 
 // TestPromQLInExplore uses the editor and the views of instant values.
 func TestPromQLInExplore(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, exposed)
 	}))

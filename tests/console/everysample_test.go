@@ -1,9 +1,7 @@
 package console
 
 import (
-	"cmp"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -15,8 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var samplesSeed = flag.Uint64("samples-seed", 0, "the seed of TestRulesSeeEverySample; 0: SEED, or a fresh one")
 
 const (
 	watchedMinutes  = 7
@@ -117,8 +113,7 @@ func (s sentSeries) expectation(at time.Time) (mustFire, mayFire bool) {
 // TestRulesSeeEverySample opens each metric and saves its rule with every default. It then plays the last minutes: it
 // delivers the samples that arrive in each, and lets the rule engine evaluate the saved rules at its end.
 func TestRulesSeeEverySample(t *testing.T) {
-	seed := cmp.Or(*samplesSeed, testseed.Get())
-	t.Logf("-samples-seed %d", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	u := open(t, serve(t).URL)
 	start := time.Now().Add(-watchedMinutes * time.Minute).Truncate(time.Second)

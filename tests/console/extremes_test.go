@@ -9,7 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // load writes samples of now as line protocol, each line without its time.
@@ -52,7 +52,7 @@ const marks = `[...document.querySelectorAll('.legend tbody tr')].map((r) => r.q
 // TestALineKeepsItsColour queries the same series over other time ranges, where their order differs, and in other
 // languages.
 func TestALineKeepsItsColour(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	for minutes, order := range [][]int{{3, 2, 1}, {1, 2, 9}} {
 		for host, value := range order {

@@ -23,7 +23,7 @@ var firefoxFlag = flag.Bool("firefox", false, "run TestFirefox; needs a network 
 // TestFirefox needs no driver: a proxy adds testdata/firefox.js to the page, which uses the console and reports back.
 func TestFirefox(t *testing.T) {
 	if !*firefoxFlag {
-		t.Skip("needs a network of its own; make test-firefox runs it")
+		t.Skip("needs a network of its own: .ci/long network runs it")
 	}
 	needOnlyLoopback(t)
 	firefox := tool.Find(t, "firefox-esr", "firefox-esr")
@@ -81,7 +81,7 @@ func needOnlyLoopback(t *testing.T) {
 	}
 	for _, one := range interfaces {
 		if one.Flags&net.FlagUp != 0 && one.Flags&net.FlagLoopback == 0 {
-			t.Fatalf("this network has the interface %s; run make test-firefox", one.Name)
+			t.Fatalf("this network has the interface %s; run .ci/long network", one.Name)
 		}
 	}
 }

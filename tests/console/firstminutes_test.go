@@ -10,11 +10,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestFirstMinutes(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	loadAt(t, p, time.Date(2024, 3, 5, 23, 30, 0, 0, time.UTC), "sales,shop=z value=3", "probe_success value=1")
 	loadAt(t, p, time.Date(2024, 7, 9, 12, 0, 0, 0, time.UTC), "sales,shop=a value=4", "probe_success value=1")

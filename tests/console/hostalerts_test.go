@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestHostAlertsInOneStep(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	const path = "/rules/" + hostalerts.Name
 	u := open(t, serve(t).URL)
 	wantStored := func(want string) {
@@ -43,7 +43,7 @@ func TestHostAlertsInOneStep(t *testing.T) {
 }
 
 func TestGreenNeedsARuleAndAReceiver(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(webhook.Close)
 	routing := func(routes string) string {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestImportedDashboard takes a file of Grafana from the dialog to its numbers, and edits it.
@@ -80,7 +80,7 @@ func TestImportedDashboard(t *testing.T) {
 
 // TestImportedLayout has stats and charts in turns, as an author places them side by side.
 func TestImportedLayout(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	u := open(t, serve(t).URL)
 	var panels []string
 	for title := range strings.FieldsSeq("graph:a stat:B graph:c stat:D graph:e row:Row graph:f stat:G") {

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/senders"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // What the hosts of each kind do in the incident. The last two have a single such sample, only in the metric peaky.
@@ -168,11 +169,10 @@ func (r *lateRule) evaluate(u *user, at, incident time.Time) {
 // TestRulesTolerateLateSenders makes the rules of every function of the form for each kind of sender. It then plays
 // the last minutes, in which each evaluation sees only what has arrived.
 func TestRulesTolerateLateSenders(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("SEED=%d", seed)
+	seed := testseed.Get(t)
 	const length, shortInterval = 11 * time.Minute, 20 * time.Second
 	kinds := senders.Kinds
-	if testing.Short() {
+	if !tier.IsLong() {
 		kinds = []senders.Kind{senders.MinuteFlush}
 	}
 	start := time.Now().Truncate(time.Minute).Add(time.Duration(seed%60)*time.Second - length - time.Minute)
@@ -200,7 +200,7 @@ func TestRulesTolerateLateSenders(t *testing.T) {
 		for _, kind := range kinds {
 			rules = append(rules, u.rulesOn(function, kind, time.Minute)...)
 		}
-		if !testing.Short() {
+		if tier.IsLong() {
 			rules = append(rules, u.rulesOn(function, senders.MinuteFlush, shortInterval)...)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // watchButtons notes in window.moved the visible tabs and buttons that a change of the page has moved.
@@ -27,7 +27,7 @@ const watchButtons = `(() => {
 })()`
 
 func TestResponsesMoveNoButtons(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	load(t, p, "load,host=a value=1", "load,host=b value=2", "load,host=c value=3")
 	u := open(t, p.URL)
@@ -65,7 +65,7 @@ func TestResponsesMoveNoButtons(t *testing.T) {
 
 // The editor follows a threshold after a pause, in which the pointer may already be on Save.
 func TestThresholdMovesNoButtons(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	u := open(t, serve(t).URL)
 	u.visit("#/alerts?view=rules")
 	u.click("New rule")

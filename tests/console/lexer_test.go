@@ -59,8 +59,7 @@ func lex(u *user, texts []string) (results []lexed) {
 // lexerProperties checks that tokens add up to any text, and that valid PromQL is read as Prometheus reads it.
 func lexerProperties(t *testing.T, u *user) {
 	t.Helper()
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	u.module("promql/lexer")
 	const count = 300

@@ -2,7 +2,6 @@
 package console
 
 import (
-	"flag"
 	"os"
 	"regexp"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -19,8 +19,9 @@ import (
 var dashboardURL = regexp.MustCompile(`/dashboards/[^/.]+$`)
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(nodetest.Run(m))
+	if tier.SlowSuite() {
+		os.Exit(nodetest.Run(m))
+	}
 }
 
 // user drives a browser. Any error fails the test.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func metricsAndQueries(t *testing.T, u *user) {
@@ -34,7 +34,7 @@ func metricsAndQueries(t *testing.T, u *user) {
 
 // TestMetrics follows the Metrics page from the list to the deletion of a label's series.
 func TestMetrics(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	const reader = "a-token-that-only-reads"
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(tokens, []byte("reader read "+reader+"\n"), 0o600); err != nil {

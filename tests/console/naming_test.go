@@ -94,8 +94,7 @@ func seriesNames(t *testing.T, u *user) {
 func selectorsOfExpressions(t *testing.T, u *user) {
 	t.Helper()
 	u.module("promql/selector")
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	pick := func(choices ...string) string { return choices[r.IntN(len(choices))] }
 	for range 40 {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/hostalerts"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestOnCall(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	u := open(t, serve(t, "ALERT_WEBHOOK_URL="+newWebhook(t).url).URL)
 	u.run("the history has last night's alerts", alertHistory)
 	u.run("the history links to the series that fired", chartOfFiring)

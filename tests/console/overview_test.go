@@ -18,7 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/hosts"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
@@ -104,7 +104,7 @@ func (u *user) useToken(token string) {
 
 // TestOverviewOfAnOutage has 30 hosts and a probe down, and the alerts of three of the hosts silenced.
 func TestOverviewOfAnOutage(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	site, err := hosts.New(t.TempDir(), hosts.Options{Interval: time.Second, History: 20 * time.Second})
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestTheDemo looks around in the data of the demo.
@@ -42,7 +43,7 @@ func shell(t *testing.T, command string) string {
 
 // TestPagesDoNotOverflow looks for content that overflows the page at phone, tablet and desktop widths.
 func TestPagesDoNotOverflow(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	long := strings.Repeat("x", 200)
 	load(

@@ -14,8 +14,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // A sale is stored as a sample of sold, and as a step of the counter sold_total.
@@ -70,9 +70,8 @@ type salesChart struct {
 // TestPeriodsAgree compares the bars under the pointer, the legend and the CSV file with the sales that were written.
 // The clocks change in the chart's range, in the earlier one, or between them.
 func TestPeriodsAgree(t *testing.T) {
-	nodetest.Long(t)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	tier.Long(t)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := serve(t)
 	u := open(t, p.URL)

@@ -103,8 +103,7 @@ func previewAgreesWithEvaluator(t *testing.T, u *user) {
 // evaluator's schedule and state machine.
 func previewAgreesWithAdvance(t *testing.T, u *user) {
 	t.Helper()
-	seed := testseed.Get()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	g := &rule.Group{File: "api/é", Name: strconv.Itoa(random.Int()), Interval: 7 * time.Second, QueryOffset: 3e9}
 	from := g.Slot(time.Now().Add(-12 * time.Hour))

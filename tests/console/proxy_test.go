@@ -15,7 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -73,7 +73,7 @@ func startNginx(t *testing.T, binary, address, nodeURL, locations string) {
 
 // TestBehindNginx uses a node below /metrics/, next to a site that must never see a token.
 func TestBehindNginx(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	nginx := tool.Find(t, "nginx", "nginx-light")
 	neighbour := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "" {
@@ -127,7 +127,7 @@ func TestBehindNginx(t *testing.T) {
 
 // TestOtherOrigin writes and reads from a page of another site, with the directives of docs/access.md.
 func TestOtherOrigin(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	nginx := tool.Find(t, "nginx", "nginx-light")
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprint(w, "<!doctype html><p>Shop")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/tests/support/browser"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // module makes a file of the console a variable of the page: base/zone becomes zone.
@@ -131,7 +131,7 @@ func typedTimes(t *testing.T, u *user) {
 }
 
 func TestSeveralQueriesInOneChart(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	for minutes := range 5 {
 		loadAt(t, p, time.Now().Add(-time.Duration(minutes)*time.Minute), "load,host=a value=1",
@@ -173,7 +173,7 @@ func TestSeveralQueriesInOneChart(t *testing.T) {
 }
 
 func TestTimeAndZoneAreChosen(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	day := time.Date(2026, 11, 20, 12, 0, 0, 0, time.UTC)
 	loadAt(t, p, day, "load value=42")
@@ -206,7 +206,7 @@ func TestTimeAndZoneAreChosen(t *testing.T) {
 
 // TestQueryLanguagesAgree compares the form's result with those of the PromQL and SQL derived from it.
 func TestQueryLanguagesAgree(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	load(t, p, "load,host=a,http.method=GET value=1", "load,host=b value=2", "load value=4")
 	u := open(t, p.URL)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const oldPanels = "[...document.querySelectorAll('.panel:has(.old-values) h2')].map((h) => h.textContent).join('|')"
@@ -34,7 +34,7 @@ func (u *user) loseRequest(pattern string) {
 }
 
 func TestRefresh(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	u := open(t, p.URL)
 	u.run("a lost query", func(_ *testing.T, u *user) { lostQuery(u, p) })

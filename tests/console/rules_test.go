@@ -12,11 +12,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestRules(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	const reader = "a-token-that-only-reads"
 	folder := t.TempDir()
 	for name, text := range map[string]string{

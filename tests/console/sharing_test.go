@@ -5,11 +5,11 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestRenameAndCopyTheLink(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	u := open(t, p.URL)
 	u.putDashboard(p, "taken", "", statOf("Other", "1"))

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
 )
 
@@ -29,7 +29,7 @@ scrape_configs:
 const targetNames = "[...document.querySelectorAll('.targets tbody th')].map((th) => th.firstChild.data).join(' ')"
 
 func TestTargets(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	var recovered atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/flaky" && !recovered.Load() {
@@ -87,7 +87,7 @@ func (u *user) hurryTimers() {
 }
 
 func TestDestinations(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	sink := writesink.Start(t)
 	sink.Status.Store(http.StatusServiceUnavailable)
 	text := fmt.Sprintf(scrapeConfig, sink.URL[len("http://"):]) +

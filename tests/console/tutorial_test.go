@@ -12,12 +12,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestCSVTutorial builds the tutorial's dashboard from its orders, and finds the totals that it names. TestExamples in
 // tests/e2e types its commands.
 func TestCSVTutorial(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p := serve(t)
 	u := open(t, p.URL)
 	page, err := os.ReadFile("../../docs/tutorials/csv-to-dashboard.md")

@@ -52,8 +52,7 @@ func substitution(t *testing.T, u *user) {
 	filter("host=$x", `["~a "]`, `host=~~a\x{20}`)
 
 	// Whatever the values are, Prometheus' parser finds a matcher that selects them and not their neighbours.
-	seed := testseed.Get()
-	u.t.Logf("seed %d", seed)
+	seed := testseed.Get(u.t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	pieces := strings.Split("a b \\ \" ' ` . * | ( ) [ { } $ $x $& # \n ü 😀 ~ ^ +", " ")
 	values := make([][]string, 200)

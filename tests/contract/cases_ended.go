@@ -1,9 +1,7 @@
 package contract
 
 import (
-	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math"
@@ -22,8 +20,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var historySeed = flag.Uint64("history-seed", 0, "the seed of the random histories")
 
 // end ends series, of which there must be want.
 func (s *subject) end(id shard.ID, e outbound.Ending, want int) {
@@ -154,8 +150,7 @@ func testEndedSnapshot(t env) {
 // testEndedHistory runs a long random log on few series and times, so that series end, return, lose samples and expire
 // in every order, between flushes and crashes. After a crash the log is replayed, and must give the same results.
 func testEndedHistory(t env) {
-	seed := cmp.Or(*historySeed, testseed.Get())
-	t.Logf("-history-seed=%d", seed)
+	seed := testseed.Get(t)
 	h := &endedHistory{script: &script{subject: start(t, Options{}, 1)}, random: rand.New(rand.NewPCG(seed, 0))}
 	for _, name := range []string{"m", "n"} {
 		for _, tags := range []string{"", `{h="a"}`, `{h="b"}`, `{h="a",z="x"}`, `{h="\"h=\"a\""}`} {

@@ -277,8 +277,7 @@ func testRepeatedSnapshot(t env) {
 
 // testRepeatedHistory refreshes a dashboard between random changes.
 func testRepeatedHistory(t env) {
-	seed := cmp.Or(*historySeed, testseed.Get())
-	t.Logf("-history-seed=%d", seed)
+	seed := testseed.Get(t)
 	d := newDashboard(t, seed)
 	rounds := 100
 	if testing.Short() {

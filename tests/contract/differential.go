@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // differentialShards is how many shards the random test uses.
@@ -23,7 +24,7 @@ func testDifferential(t env) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rapid.Check(t.T, func(r *rapid.T) {
+	property.Check(t.T, func(r *rapid.T) {
 		d := &differential{
 			placement: placement, subject: &subject{failer: r, ctx: t.Context(), node: t.factory(t.T, Options{})},
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // mistakes replace one cell in every row. Each is wrong in some cell of some format.
@@ -53,14 +54,14 @@ func (v variant) with(cell int, text string) variant {
 
 func (f format) valid() variant { return variant{f, f.separators[0]} }
 
-// wrong has each mistake in each cell, and a random byte, on one line and on many. With -short, it has a quarter.
+// wrong has each mistake in each cell, and a random byte, on one line and on many. Without LONG=1, a quarter.
 func (f format) wrong(seed uint64) iter.Seq[variant] {
 	return func(yield func(variant) bool) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for i, cell := range f.cells {
 			damaged := slices.Insert([]byte(cell), random.IntN(len(cell)+1), byte(random.IntN(256)))
 			for _, mistake := range append([]string{string(damaged)}, mistakes...) {
-				if testing.Short() && random.IntN(4) > 0 {
+				if !tier.IsLong() && random.IntN(4) > 0 {
 					continue
 				}
 				for _, separator := range f.separators {
@@ -95,8 +96,7 @@ func TestWrongInputIsAsCheapAsRightInput(t *testing.T) {
 		rows       = 100
 		noiseBytes = 1 << 20 // the runtime counts allocations in spans
 	)
-	seed := testseed.Get()
-	t.Logf("SEED=%d", seed)
+	seed := testseed.Get(t)
 	for _, f := range formats {
 		t.Run(f.name, func(t *testing.T) {
 			right, _, err := f.valid().cost(10 * rows)
@@ -142,7 +142,7 @@ func TestErrorsQuoteExcerpts(t *testing.T) {
 // reports the slowest mistake of each format: its time over that of valid rows, and over that of a tenth of the rows.
 func BenchmarkWrongInput(b *testing.B) {
 	const rows, ratioMax = 10_000, 50
-	seed := testseed.Get()
+	seed := testseed.Get(b)
 	for _, f := range formats {
 		b.Run(f.name, func(b *testing.B) {
 			var slowest variant
@@ -158,7 +158,7 @@ func BenchmarkWrongInput(b *testing.B) {
 			ratio := longest.Seconds() / f.valid().fastest(rows, 0).Seconds()
 			b.ReportMetric(ratio, "wrong/right")
 			b.ReportMetric(longest.Seconds()/slowest.fastest(rows/10, 0).Seconds(), "all/tenth")
-			b.Logf("SEED=%d: %v takes %v", seed, slowest, longest)
+			b.Logf("%v takes %v", slowest, longest)
 			if ratio > ratioMax {
 				b.Errorf("that is %.0f times as long as valid rows, want at most %d", ratio, ratioMax)
 			}

@@ -23,7 +23,7 @@ func BenchmarkSendingExemplars(b *testing.B) {
 	subjects := []*costSubject{startExemplarSubject(b, 10_000), startExemplarSubject(b, 100_000)}
 	measureSending(b, subjects, 3*exemplarInterval, false) // warms up
 	for b.Loop() {
-		costs := measureSending(b, subjects, *steadyFlag, false)
+		costs := measureSending(b, subjects, steadyPhase, false)
 		var micros []float64
 		for i, s := range subjects {
 			c := s.process.NewClient(1)

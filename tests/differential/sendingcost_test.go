@@ -2,7 +2,6 @@ package differential
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -23,10 +22,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-var (
-	steadyFlag  = flag.Duration("steady", time.Minute, "how long BenchmarkSending measures with a working receiver")
-	backlogFlag = flag.Duration("backlog", 30*time.Second, "its first outage; the second is ten times as long")
-	seriesFlag  = flag.Int("series", 300, "the series of each of its targets")
+const (
+	steadyPhase  = time.Minute      // with a working receiver
+	backlogPhase = 30 * time.Second // the first outage; the second is ten times as long
+	targetSeries = 300
 )
 
 // costSubject is a server that scrapes, and the receiver that counts what it sends.
@@ -61,11 +60,11 @@ func BenchmarkSending(b *testing.B) {
 			subjects = append(subjects, s)
 		}
 	}
-	measureSending(b, subjects, 5**intervalFlag, false) // warms up
+	measureSending(b, subjects, 5*scrapeEvery, false) // warms up
 	table := tabwriter.NewWriter(b.Output(), 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "phase\tserver\tsamples sent\tCPU s\tadded\tMiB of memory\tadded\tMiB written\tadded")
 	for b.Loop() {
-		for i, length := range []time.Duration{*steadyFlag, *backlogFlag, 10 * *backlogFlag} {
+		for i, length := range []time.Duration{steadyPhase, backlogPhase, 10 * backlogPhase} {
 			phase := []string{"steady", "backlog", "backlog*10"}[i]
 			costs := measureSending(b, subjects, length, i > 0)
 			added := map[string]float64{}
@@ -135,7 +134,7 @@ func startCostSubject(b *testing.B, program, protocol string) *costSubject {
 	server := httptest.NewServer(mux)
 	b.Cleanup(server.Close)
 	var config strings.Builder
-	fmt.Fprintf(&config, "global: {scrape_interval: %v, external_labels: {site: north}}\n", *intervalFlag)
+	fmt.Fprintf(&config, "global: {scrape_interval: %v, external_labels: {site: north}}\n", scrapeEvery)
 	config.WriteString("scrape_configs:\n- job_name: node\n  static_configs:\n")
 	for i := range sendingTargets {
 		fmt.Fprintf(&config, "  - {targets: [%q], labels: {instance: 'host-%d:9100'}}\n", server.Listener.Addr(), i)
@@ -159,7 +158,7 @@ func startCostSubject(b *testing.B, program, protocol string) *costSubject {
 // expose serves families of ten gauges, half of which change.
 func (s *costSubject) expose(w http.ResponseWriter, _ *http.Request) {
 	var text []byte
-	for i := range *seriesFlag {
+	for i := range targetSeries {
 		if i%10 == 0 {
 			text = fmt.Appendf(text, "# HELP node_part%d_bytes Size of part %[1]d.\n", i/10)
 			text = fmt.Appendf(text, "# TYPE node_part%d_bytes gauge\n", i/10)
@@ -172,7 +171,7 @@ func (s *costSubject) expose(w http.ResponseWriter, _ *http.Request) {
 			i+i%2*rand.IntN(1e6),
 		)
 	}
-	s.scraped.Add(int64(*seriesFlag))
+	s.scraped.Add(int64(targetSeries))
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 	w.Write(text)
 }

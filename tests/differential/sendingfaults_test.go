@@ -19,18 +19,20 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
 	sendForFlag   = flag.Duration("send-for", 0, "how long TestSendingUnderFaults kills nodes; 0 skips it")
-	killEveryFlag = flag.Duration("kill-every", 30*time.Second, "the time between its kills")
-	outageFlag    = flag.Duration("outage", 0, "how long its receivers are down; 0: a third of -send-for")
-	intervalFlag  = flag.Duration("scrape-every", 5*time.Second, "its scrape and evaluation interval")
 	receiversFlag = flag.String("receivers", "prometheus1,prometheus2", "its receivers, see newReceiver")
 	victoriaFlag  = flag.String("victoria", "", "the binary of the receiver victoria1")
 )
 
-const sendingTargets = 50
+const (
+	sendingTargets = 50
+	scrapeEvery    = 5 * time.Second // also the interval of rules
+	killEvery      = 30 * time.Second
+)
 
 // sendingRun is three nodes that scrape, evaluate rules and send.
 type sendingRun struct {
@@ -44,10 +46,9 @@ type sendingRun struct {
 func TestSendingUnderFaults(t *testing.T) {
 	needReference(t)
 	if *sendForFlag == 0 {
-		t.Skip("needs -send-for: run make soak-sending")
+		t.Skip("a soak test: run it with -send-for 30m")
 	}
-	seed := cmp.Or(*seedFlag, rand.Uint64())
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := newSendingRun(t)
 	type event struct {
@@ -55,7 +56,7 @@ func TestSendingUnderFaults(t *testing.T) {
 		do func()
 	}
 	middle := *sendForFlag / 2
-	outage := cmp.Or(*outageFlag, *sendForFlag/3)
+	outage := *sendForFlag / 3
 	events := []event{
 		{middle - outage/2, s.stopReceivers},
 		{middle, s.replaceNode},
@@ -63,11 +64,11 @@ func TestSendingUnderFaults(t *testing.T) {
 		{*sendForFlag, s.awaitWhole},
 	}
 	kills := 0
-	for at := *killEveryFlag / 2; at < *sendForFlag; at += *killEveryFlag {
+	for at := killEvery / 2; at < *sendForFlag; at += killEvery {
 		kills++
-		jitter := time.Duration(random.Int64N(int64(*killEveryFlag / 4))) // against the phase of scrapes and batches
+		jitter := time.Duration(random.Int64N(int64(killEvery / 4))) // against the phase of scrapes and batches
 		events = append(events, event{at + jitter, func() {
-			s.kill(s.Nodes[random.IntN(len(s.Nodes))], time.Duration(random.Int64N(int64(*killEveryFlag/3))))
+			s.kill(s.Nodes[random.IntN(len(s.Nodes))], time.Duration(random.Int64N(int64(killEvery/3))))
 		}})
 	}
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
@@ -79,7 +80,7 @@ func TestSendingUnderFaults(t *testing.T) {
 	}
 	ended := time.Now()
 	t.Logf("%d kills, a replaced node and an outage of %v in %v", kills, outage, ended.Sub(began).Round(time.Second))
-	must(t, fleet.Pause(t.Context(), *intervalFlag)) // The last scrapes belong to the comparison.
+	must(t, fleet.Pause(t.Context(), scrapeEvery)) // The last scrapes belong to the comparison.
 	for _, r := range s.receivers {
 		s.compare(r, began, ended)
 	}
@@ -95,11 +96,11 @@ func newSendingRun(t *testing.T) *sendingRun {
 		for i := range int64(10) {
 			_, _ = fmt.Fprintf(w, "work{kind=\"%d\"} %d\n", i, now%1e8+i)
 		}
-		_, _ = fmt.Fprintf(w, "changing{phase=\"%d\"} 1\n", now/intervalFlag.Milliseconds()/4%3)
+		_, _ = fmt.Fprintf(w, "changing{phase=\"%d\"} 1\n", now/scrapeEvery.Milliseconds()/4%3)
 	}))
 	t.Cleanup(exporter.Close)
 	var config strings.Builder
-	fmt.Fprintf(&config, "global: {scrape_interval: %v, evaluation_interval: %[1]v}\n", *intervalFlag)
+	fmt.Fprintf(&config, "global: {scrape_interval: %v, evaluation_interval: %[1]v}\n", scrapeEvery)
 	config.WriteString("rule_files: [rules.yml]\nscrape_configs:\n- job_name: hosts\n  static_configs:\n")
 	for i := range sendingTargets {
 		fmt.Fprintf(&config, "  - {targets: [%q], labels: {instance: host%d}}\n", exporter.Listener.Addr(), i)

@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/kubemock"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -33,10 +34,9 @@ const (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if testing.Short() {
-		return // All tests are long, and need not wait for a build.
+	if tier.LongSuite() {
+		os.Exit(nodetest.Run(m))
 	}
-	os.Exit(nodetest.Run(m))
 }
 
 // kubernetes is an API server with the nodes n1 and n2.

@@ -40,7 +40,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func engine(t *testing.T) (ctx context.Context, compose []string) {
 	t.Helper()
 	if os.Getenv("RAFTMETRICS_DOCKER") != "1" {
-		t.Skip("builds an image and starts containers: set RAFTMETRICS_DOCKER=1, or run make test-docker")
+		t.Skip("builds an image and starts containers: make test-compose and .ci/long package run it")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	t.Cleanup(stop)

@@ -12,5 +12,4 @@ cp --parents /etc/ssl/certs/ca-certificates.crt "$context"
 deploy/notices.sh >"$context/THIRD_PARTY_NOTICES"
 sed -n -e 's/--from=build //' -e '/^ARG RUNTIME_IMAGE/p' -e '/^FROM ${RUNTIME_IMAGE}/,$p' Dockerfile >"$context/Dockerfile"
 docker build --quiet --tag "$image" "$context"
-RAFTMETRICS_DOCKER=1 go run ./tests/summary go test -json -count=1 -vet=off -timeout 30m -v ./tests/docker \
-	-short -image "$image"
+RAFTMETRICS_DOCKER=1 tests/go-test.sh -timeout 30m -v ./tests/docker -short -image "$image"

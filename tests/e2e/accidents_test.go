@@ -191,7 +191,6 @@ var accidents = map[string]struct {
 
 // TestAccidents follows the runbooks, and each procedure of docs/operations/archive-recovery.md.
 func TestAccidents(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	for name, r := range runbooks {
 		t.Run(name, r.test)
@@ -240,7 +239,6 @@ func (s *site) survive(accident, steps string) (counts []string) {
 
 // TestLateData runs the commands that write history while a part of it is closed, and again after it was reopened.
 func TestLateData(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	s := newSite(t)
 	s.write(10, 0)

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -13,11 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
-)
-
-var (
-	metersBefore = flag.String("meters.before", "", "another version for BenchmarkMeters to measure")
-	metersCount  = flag.Int("meters.count", 300, "meters of BenchmarkMeters, each with a sample every 15 minutes")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const (
@@ -47,8 +42,8 @@ var meterQueries = []struct{ name, query string }{
 // median CPU time of each request. Versions take turns, so that they see the same machine.
 func BenchmarkMeters(b *testing.B) {
 	nodes := []*node.Process{startMeters(b, nodetest.Binary())}
-	if *metersBefore != "" {
-		nodes = append(nodes, startMeters(b, *metersBefore))
+	if *releaseFlag != "" {
+		nodes = append(nodes, startMeters(b, *releaseFlag))
 	}
 	for _, q := range meterQueries {
 		if !strings.Contains(q.query, "from=") {
@@ -103,7 +98,7 @@ func startMeters(b *testing.B, binary string) *node.Process {
 	}
 	const year, interval, batchLines = 365 * 86400, 900, 50_000
 	first := time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC).Unix()
-	joules := make([]int, *metersCount)
+	joules := make([]int, testseed.Cases(b, 300))
 	var lines []string
 	for second := 0; second < year; second += interval {
 		for meter := range joules {

@@ -28,7 +28,6 @@ const archiveQuery = "/aggregate?metric=m&group_by=host&agg=count,sum,first,last
 
 // TestBackupWithArchive restores and recovers a node whose old days are in S3: beside the original, and without it.
 func TestBackupWithArchive(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	s3, folder := s3test.Start(t), t.TempDir()
 	environment := []string{"DUCKDB_THREADS=1"}
@@ -233,7 +232,6 @@ func splice(t *testing.T, backups ...string) []byte {
 
 // typeArchive sets an archive up in a directory, corrects and moves it, and leaves it with all samples.
 func typeArchive(t *testing.T) {
-	nodetest.Long(t)
 	s := newSite(t)
 	s.write(40, 0)
 	s.check(os.Remove(s.path("store")))
@@ -247,7 +245,6 @@ func typeArchive(t *testing.T) {
 
 // typeBucket sets an archive up as docs/operations/archive.md does, in the test's bucket.
 func typeBucket(t *testing.T) {
-	nodetest.Long(t)
 	m, s3 := newMachine(t), s3test.Start(t)
 	section, _ := cutSection(t, readOperation(t, "archive"), "Archive to a bucket")
 	found := examples(substitute(t, section, "s3://metrics/", s3.URL("")))

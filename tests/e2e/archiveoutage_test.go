@@ -21,7 +21,6 @@ import (
 
 // TestLocalWorkWhileTheStoreHangs also checks what set-up and queries report about the store.
 func TestLocalWorkWhileTheStoreHangs(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	s3 := s3test.Start(t)
 	environment := []string{"DUCKDB_THREADS=1", "SHARDS=2"}

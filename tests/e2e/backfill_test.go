@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -11,18 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var backfillSeeds = flag.Uint64("backfill-seeds", 2, "the number of seeds of TestRepeatedBackfills")
-
 // TestRepeatedBackfills changes a group and the retention at random, backfills, and does what the command prints.
 func TestRepeatedBackfills(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
-	first := testseed.Get()
-	for seed := first; seed < first+*backfillSeeds; seed++ {
+	for _, seed := range testseed.Range(t, 2) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			repeatBackfills(t, rand.New(rand.NewPCG(seed, 0)))

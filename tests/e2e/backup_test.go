@@ -16,7 +16,6 @@ import (
 
 // TestBackupLocations takes a backup through S3 and through pipes.
 func TestBackupLocations(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	s3, folder := s3test.Start(t), t.TempDir()
 	environment := []string{"DUCKDB_THREADS=1", "AUTH_TOKEN=" + node.Token}

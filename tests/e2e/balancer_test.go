@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -180,9 +181,7 @@ func (c *traffic) takeOut(number int) {
 
 // TestBalancer restarts, kills and freezes nodes behind HAProxy.
 func TestBalancer(t *testing.T) {
-	if !*allRunbooks {
-		t.Skip("it is slow; make test-runbooks runs it")
-	}
+	tier.Long(t)
 	p := newProduction(t, "", 3)
 	c := p.balance()
 	c.inFlightMax = 200 // Requests that a frozen node holds must not delay the others.

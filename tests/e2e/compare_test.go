@@ -28,7 +28,6 @@ func runClient(t *testing.T, p *node.Process, args ...string) (code int, stdout,
 
 // TestCompare holds Prometheus against a node with the same files, and against one with six planted differences.
 func TestCompare(t *testing.T) {
-	nodetest.Long(t)
 	nodetest.NeedPrometheus(t)
 	t.Parallel()
 	const rules = migrationRules + `  - {record: noisy, expr: noise}

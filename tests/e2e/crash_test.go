@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -15,11 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
-)
-
-var (
-	killsFlag = flag.Int("kills", 50, "how often TestKill kills the server")
-	seedFlag  = flag.Uint64("seed", 0, "seed of TestKill; 0: SEED, or a fresh one")
 )
 
 // crashBase is the time of every writer's operation 0; operation n is n seconds later.
@@ -130,15 +124,11 @@ func (w *writer) checkOperation(op int, got node.Aggregations) error {
 // after each restart, exactly once.
 func TestKill(t *testing.T) {
 	t.Parallel()
-	kills := *killsFlag
+	kills := testseed.Cases(t, 50)
 	if testing.Short() {
 		kills = min(kills, 3)
 	}
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("replay: go test ./tests/e2e -run TestKill -kills=%d -seed=%d", kills, seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	var writers []*writer
 	for id, size := range []int{1, 1, 1, 1, 20, 20, 500, 500} {
@@ -234,12 +224,7 @@ func checkAll(t *testing.T, c *node.Client, writers []*writer, round int) {
 // TestKillWhileStarting kills the server at random moments of its startup, especially the first one. The next start
 // must recover from whatever was left.
 func TestKillWhileStarting(t *testing.T) {
-	nodetest.Long(t)
-	seed := *seedFlag
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("replay: go test ./tests/e2e -run TestKillWhileStarting -seed=%d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	folder := t.TempDir()
 	for round := range 24 {

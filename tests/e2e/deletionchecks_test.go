@@ -4,14 +4,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestChecksBeforeDeletionsCanFail gives the manual's checks a subject that is missing, empty or mistyped. The tests of
 // downsampling, of merging clusters and of other stores do that for theirs.
 func TestChecksBeforeDeletionsCanFail(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	r := newReader(t)
 	start(t, t.TempDir(), "PORT="+r.port, "SHARDS=1")

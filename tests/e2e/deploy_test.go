@@ -21,7 +21,6 @@ const demoWritten = "count(min by (job) (up) == 1)"
 // TestDemoPrometheus has promtool check the configuration of `docker-compose --profile demo up`, and a real Prometheus
 // use it. One node stands for the three of the containers.
 func TestDemoPrometheus(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	promtool := tool.Find(t, "promtool", "prometheus")
 	nodetest.NeedPrometheus(t)

@@ -33,7 +33,6 @@ type summarized struct {
 
 // typeDownsampling backfills old days by the guide, and then lets its rules run across midnight while samples arrive.
 func typeDownsampling(t *testing.T) {
-	nodetest.Long(t)
 	if !nodetest.HasSettableClock() {
 		t.Skip("-binary needs the build tag clockoffset")
 	}

@@ -24,7 +24,7 @@ func TestExamples(t *testing.T) {
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Recipes", func(t *testing.T) { typeExamples(t, "docs/recipes.md", 50) })
-	t.Run("Commands", func(t *testing.T) { nodetest.Long(t); typeExamples(t, "docs/commands.md", 9) })
+	t.Run("Commands", func(t *testing.T) { typeExamples(t, "docs/commands.md", 9) })
 	t.Run("Writes", func(t *testing.T) { typeExamples(t, "docs/explanation/writes.md", 5) })
 	t.Run("CSV", func(t *testing.T) { typeExamples(t, "docs/tutorials/csv-to-dashboard.md", 5) })
 	t.Run("MonitorHost", typeMonitorHost)

@@ -84,7 +84,6 @@ func writeHistory(t *testing.T, c *node.Client, last time.Time) {
 // TestPrometheusFederatesAndReads compares a node with one real Prometheus that federates from it, and with another
 // that reads from it. Prometheus 2 reads samples, and Prometheus 3 streamed chunks.
 func TestPrometheusFederatesAndReads(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

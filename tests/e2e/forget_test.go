@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -14,11 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
-)
-
-var (
-	forgetSteps = flag.Int("forget-steps", 60, "how many steps TestForget takes")
-	forgetSeed  = flag.Uint64("forget-seed", 0, "seed of TestForget; 0: SEED, or a fresh one")
 )
 
 // story is a server and its expected content: every acknowledged write and deletion, applied to plain lists.
@@ -39,14 +33,10 @@ var storyBase = time.Date(2026, 3, 1, 22, 0, 0, 0, time.UTC) // windows of a day
 // with what was acknowledged.
 func TestForget(t *testing.T) {
 	t.Parallel()
-	steps, seed := *forgetSteps, *forgetSeed
+	steps, seed := testseed.Cases(t, 60), testseed.Get(t)
 	if testing.Short() {
 		steps = min(steps, 20)
 	}
-	if seed == 0 {
-		seed = testseed.Get()
-	}
-	t.Logf("-forget-seed=%d", seed)
 	s := &story{
 		t: t, random: rand.New(rand.NewPCG(seed, 0)), folder: t.TempDir(), kept: map[string]map[string]history{},
 	}

@@ -3,7 +3,6 @@ package e2e
 import (
 	"bufio"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,12 +18,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/promblock"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	importBefore  = flag.String("import.before", "", "another version for BenchmarkImport to measure")
-	importSamples = flag.Int("import.samples", 10_000_000, "samples of BenchmarkImport")
-	importSeries  = flag.Int("import.series", 1000, "series of BenchmarkImport, each with a sample a minute")
+const (
+	importSamples = 10_000_000
+	importSeries  = 1000 // each with a sample a minute
 )
 
 // BenchmarkImport imports a file into an empty node, and then again.
@@ -40,8 +39,8 @@ func BenchmarkImport(b *testing.B) {
 			}
 			out := bufio.NewWriter(file)
 			_, _ = out.WriteString(format.header) // Flush returns the error.
-			series := *importSeries
-			for i := range *importSamples {
+			series := importSeries
+			for i := range testseed.Cases(b, importSamples) {
 				_, _ = fmt.Fprintf(out, format.line, i%series, i*7919%10007, 1_700_000_000+i/series*60)
 			}
 			if err := errors.Join(out.Flush(), file.Close()); err != nil {
@@ -57,10 +56,10 @@ func BenchmarkImport(b *testing.B) {
 func writeBlocks(b *testing.B) string {
 	b.Helper()
 	const samplesPerSeries = 480 // in a block
-	directory, series := b.TempDir(), *importSeries
-	for i := 0; i < *importSamples; {
+	directory, series, samples := b.TempDir(), importSeries, testseed.Cases(b, importSamples)
+	for i := 0; i < samples; {
 		if err := promblock.Write(b.Context(), directory, func(a storage.Appender) (err error) {
-			for end := min(i+samplesPerSeries*series, *importSamples); i < end && err == nil; i++ {
+			for end := min(i+samplesPerSeries*series, samples); i < end && err == nil; i++ {
 				_, err = a.Append(0, labels.FromStrings("__name__", "cpu", "host", fmt.Sprint("web-", i%series)),
 					int64(1_700_000_000+i/series*60)*1000, float64(i*7919%10007))
 			}
@@ -74,8 +73,8 @@ func writeBlocks(b *testing.B) string {
 
 func compareImports(b *testing.B, path string) {
 	b.Helper()
-	if *importBefore != "" {
-		b.Run("before", func(b *testing.B) { measureImport(b, *importBefore, path) })
+	if *releaseFlag != "" {
+		b.Run("before", func(b *testing.B) { measureImport(b, *releaseFlag, path) })
 	}
 	b.Run("now", func(b *testing.B) { measureImport(b, nodetest.Binary(), path) })
 }
@@ -88,13 +87,13 @@ func measureImport(b *testing.B, binary, file string) {
 			b.Fatal(err)
 		}
 		for _, pass := range []struct{ name, want string }{{"first", "stored %d "}, {"again", "stored 0 of %d "}} {
-			if binary == *importBefore { // It may not tell added from present.
+			if binary == *releaseFlag { // It may not tell added from present.
 				pass.want = " %d samples"
 			}
 			cmd := exec.CommandContext(b.Context(), binary, "import", file, "--server", p.URL, "--token", node.Token)
 			began, cpu := time.Now(), node.CPUOf(p.PID())
 			out, err := cmd.CombinedOutput()
-			if err != nil || !strings.Contains(string(out), fmt.Sprintf(pass.want, *importSamples)) {
+			if err != nil || !strings.Contains(string(out), fmt.Sprintf(pass.want, testseed.Cases(b, importSamples))) {
 				b.Errorf("%v: %s", err, out)
 				break
 			}

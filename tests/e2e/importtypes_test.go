@@ -49,7 +49,6 @@ pushed_bucket{job="batch",le="1"} 1
 
 // Two sites have a target with the same job and instance, and one federates the other.
 func TestImportTakesTypesFromPrometheus(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	began := time.Now().UnixMilli()

@@ -134,7 +134,6 @@ func startPods(t *testing.T, firstVolume string, secret ...string) []*node.Proce
 
 // TestKubernetesLayout starts the pods, lets each make backups, and restores them as kubernetes-restore.yaml does.
 func TestKubernetesLayout(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	backups, volume := t.TempDir(), t.TempDir()
 	secret := []string{"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=0123456789abcdef"}

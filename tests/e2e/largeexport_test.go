@@ -16,7 +16,6 @@ import (
 // TestExportBeyondQueryMemory exports more series than a query may hold, half of them with one timestamp, and imports
 // each format again.
 func TestExportBeyondQueryMemory(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	const events = 5000
 	p := start(t, t.TempDir(), "SHARDS=2", "QUERY_MEMORY_LIMIT=16MiB")

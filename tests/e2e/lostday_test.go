@@ -12,12 +12,10 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestLostDayCanBeGivenUp removes a dropped day from the store, and follows the advice of the errors.
 func TestLostDayCanBeGivenUp(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	s := newSite(t)
 	get := func(status int, path, want string) {

@@ -3,17 +3,18 @@ package e2e
 
 import (
 	"context"
-	"flag"
 	"os"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(nodetest.Run(m))
+	if tier.SlowSuite() {
+		os.Exit(nodetest.Run(m))
+	}
 }
 
 // start runs a server on dataDir that is killed at the test's end at the latest.

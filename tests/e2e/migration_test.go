@@ -203,7 +203,6 @@ func newMigration(t *testing.T, smtp, target string) *migration {
 // TestMigration follows docs/migration.md there and back, while one alert fires throughout and two are silenced. The
 // inbox gets exactly the e-mails that are due, and Prometheus ends with all samples.
 func TestMigration(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	var (
 		incident atomic.Int64

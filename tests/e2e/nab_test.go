@@ -10,7 +10,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/nab"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // summary is computed here from the CSV lines, with exact sums, independent of the server's code.
@@ -52,7 +51,6 @@ func (s *summary) check(t *testing.T, what string, got node.Aggregations) {
 }
 
 func TestNAB(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	series, err := nab.Load(filepath.Join("..", "..", "adapters", "cli", "demodata"))
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 const listeningMax = 30 * time.Second
@@ -62,7 +61,6 @@ func readOperation(t *testing.T, name string) string {
 // typeOperation starts the processes of the cluster in docs/operations/deploy.md and runs other pages of that folder
 // on it. TestAccidents has the procedures that need a situation.
 func typeOperation(t *testing.T) {
-	nodetest.Long(t)
 	r := newReader(t)
 	r.follow(readOperation(t, "deploy"))
 	r.follow(readPage(t, "docs/operations.md"))
@@ -91,7 +89,6 @@ func newSingleNode(t *testing.T) *reader {
 
 // typeSingleNode follows the guides that need no cluster.
 func typeSingleNode(t *testing.T) {
-	nodetest.Long(t)
 	r := newSingleNode(t)
 	r.follow(readOperation(t, "monitoring"))
 	recovery, running := cutSection(t, readOperation(t, "node"), "WAL corruption on a single node")
@@ -110,7 +107,6 @@ func typeSingleNode(t *testing.T) {
 
 // typeAccess starts the servers of docs/access.md. The tokens of the first allow what the document says.
 func typeAccess(t *testing.T) {
-	nodetest.Long(t)
 	secure, page := cutSection(t, readPage(t, "docs/access.md"), "TLS")
 	typeAuthority(t, examples(secure))
 	r := newReader(t)
@@ -173,7 +169,6 @@ func typeAuthority(t *testing.T, typed []example) {
 
 // typeAlerts follows docs/alerts.md with a chat and a mail server of its own, which get the documented messages.
 func typeAlerts(t *testing.T) {
-	nodetest.Long(t)
 	in := newInbox(t)
 	page := substitute(t, readPage(t, "docs/alerts.md"), documentedChat, in.url+"/slack")
 	newReader(t).follow(substitute(t, page, "mail.example.org:587", in.smtp+", smtp_require_tls: false"))

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"strings"
@@ -10,10 +9,9 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
-
-var otherStores = flag.Bool("other-stores", false, "migrate from real servers, as make test-other-stores does")
 
 // oldStore is a server to migrate from, beside the node that replaces it.
 type oldStore struct {
@@ -24,9 +22,7 @@ type oldStore struct {
 
 // TestOtherStores follows docs/migration-other.md for agents that have begun to write to both servers.
 func TestOtherStores(t *testing.T) {
-	if !*otherStores {
-		t.Skip("it needs InfluxDB and VictoriaMetrics; make test-other-stores runs it")
-	}
+	tier.Long(t)
 	t.Run("InfluxDB", func(t *testing.T) {
 		s := newOldStore(t, "InfluxDB")
 		s.write(t, "influxdb.conf", fmt.Sprintf(influxConfig, s.folder, s.address))

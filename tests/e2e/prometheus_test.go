@@ -99,7 +99,6 @@ func prom(t *testing.T, c *node.Client, query string) []node.PromSeries {
 // TestPrometheusWrites has a real Prometheus write to a node that crashes in between. Then the node has what Prometheus
 // has.
 func TestPrometheusWrites(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	nodetest.NeedPrometheus(t)
 	ctx, cancel := context.WithTimeout(t.Context(), prometheusDurationMax)

@@ -41,7 +41,6 @@ var (
 
 // TestCommandsBelieveOnlyTheNode runs the commands through proxies that redirect them, or respond by themselves.
 func TestCommandsBelieveOnlyTheNode(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	m := newMachine(t)
 	m.write(t, "m.csv", fmt.Sprintf("time,m\n%d,1\n", time.Now().Unix()))

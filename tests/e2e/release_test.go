@@ -13,7 +13,6 @@ import (
 // TestReleaseArchive packs the server as make release does, and follows the archive's first tutorial with the archive's
 // program.
 func TestReleaseArchive(t *testing.T) {
-	nodetest.Long(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("the script needs GNU tar")
 	}

@@ -141,7 +141,6 @@ func withoutVersionDifferences(messages []string) []string {
 
 // TestRoutingAgreesWithAlertmanager gives both the same file, silence and alerts, and compares what arrives.
 func TestRoutingAgreesWithAlertmanager(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	theirs, ours := newInbox(t), newInbox(t)
 	alertmanager := startAlertmanager(t, writeRoutingConfig(t, theirs))
@@ -195,7 +194,6 @@ func TestRoutingAgreesWithAlertmanager(t *testing.T) {
 
 // TestAmtool runs each of amtool's commands that talks to a server.
 func TestAmtool(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	binary, in := tool.Find(t, "amtool", "prometheus-alertmanager"), newInbox(t)
 	p := start(t, t.TempDir(), "ALERTMANAGER_CONFIG="+writeRoutingConfig(t, in))
@@ -250,7 +248,6 @@ func TestAmtool(t *testing.T) {
 // TestRoutingReloadsAndRestarts follows one node through a broken file, a changed template, and a restart during which
 // a rule disappears.
 func TestRoutingReloadsAndRestarts(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	in, data := newInbox(t), t.TempDir()
 	path := writeRoutingConfig(t, in)

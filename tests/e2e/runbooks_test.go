@@ -13,19 +13,17 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
+	"github.com/raftmetrics/raftmetrics/tests/support/tmpfs"
 )
 
-var (
-	allRunbooks = flag.Bool("runbooks", false, "follow the slow procedures too, as make test-runbooks does")
-	releaseFlag = flag.String("release", "", "the program of the last release, which a runbook upgrades")
-)
+var releaseFlag = flag.String("release", "", "the program of the last release, for an upgrade or a benchmark")
 
 const (
 	membershipGuide = "operations/membership"
@@ -75,8 +73,8 @@ var runbooks = map[string]runbook{
 }
 
 func (r runbook) test(t *testing.T) {
-	if !r.isQuick && !*allRunbooks {
-		t.Skip("it is slow; make test-runbooks runs it")
+	if !r.isQuick {
+		tier.Long(t)
 	}
 	t.Parallel()
 	program, machines := "", 3
@@ -291,10 +289,7 @@ func (p *production) resizeDisks(ctx context.Context, freeBytes int64, numbers .
 	for _, number := range numbers {
 		data := p.path(number, "var/lib/raftmetrics")
 		p.check(fleet.Await(ctx, time.Minute, func(context.Context) error {
-			var disk syscall.Statfs_t
-			p.check(syscall.Statfs(data, &disk))
-			size := int64(disk.Blocks-disk.Bfree)*disk.Bsize + freeBytes
-			return syscall.Mount("tmpfs", data, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", size))
+			return tmpfs.SetFreeSpace(data, freeBytes)
 		}))
 	}
 }
@@ -305,10 +300,11 @@ func (p *production) mountDisks() {
 		data := p.path(number, "var/lib/raftmetrics")
 		p.run("host=" + p.host(number))
 		p.run("ssh root@$host 'systemctl stop raftmetrics && mkdir old && mv /var/lib/raftmetrics/* old'")
-		if err := syscall.Mount("tmpfs", data, "tmpfs", 0, "size=4G,mode=0700"); err != nil {
+		if err := tmpfs.Mount(data, 4<<30); err != nil {
 			p.t.Skipf("a full disk needs the right to mount a tmpfs: %v", err)
 		}
-		p.t.Cleanup(func() { p.check(syscall.Unmount(data, syscall.MNT_DETACH)) })
+		p.t.Cleanup(func() { p.check(tmpfs.Detach(data)) })
+		p.check(os.Chmod(data, 0o700))
 		p.run("ssh root@$host 'mv old/* /var/lib/raftmetrics' && start_nodes $host && await_healthy $host")
 	}
 }

@@ -109,7 +109,6 @@ func (s *screen) end() (int, string) {
 
 // TestSession runs the commands of a first-time user.
 func TestSession(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	folder := t.TempDir()
 	server := open(t, []string{"DATA_DIR=" + filepath.Join(folder, "data"), "PORT=0"})

@@ -13,14 +13,12 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
 )
 
 // TestStoreOptionsLeaveSNSAlone pages through two receivers while the store's options are in the environment. One has
 // the SDK's own address and credentials. The other is at the store's provider, and relies on the store's key.
 func TestStoreOptionsLeaveSNSAlone(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	var signatures sync.Map // by path
 	sns := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

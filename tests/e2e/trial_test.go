@@ -8,13 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
 // TestTrialMode gives a node every kind of receiver. None gets a request until the trial ends, and then each does.
 func TestTrialMode(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	var requested sync.Map
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -59,7 +56,6 @@ func TestTrialMode(t *testing.T) {
 
 // TestOutdatedMatchersAreNamed has one metric as a scrape stores it, and one as Prometheus 2 writes it.
 func TestOutdatedMatchersAreNamed(t *testing.T) {
-	nodetest.Long(t)
 	t.Parallel()
 	routes := t.TempDir() + "/alertmanager.yml"
 	writeRoutingFile(t, routes, `receivers: [{name: a}]

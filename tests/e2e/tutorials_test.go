@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -21,7 +20,6 @@ func substitute(t *testing.T, page, documented, own string) string {
 }
 
 func typeMonitorHost(t *testing.T) {
-	nodetest.Long(t)
 	const exporter = "prometheus-node-exporter"
 	tool.Find(t, exporter, exporter)
 	in, r := newInbox(t), newReader(t)
@@ -37,7 +35,6 @@ func typeMonitorHost(t *testing.T) {
 }
 
 func typeThreeNodes(t *testing.T) {
-	nodetest.Long(t)
 	newReader(t).follow(readPage(t, "docs/tutorials/three-nodes.md"))
 }
 

@@ -60,8 +60,7 @@ func (s *site) startClients(samples int) *clients {
 	c.send(s.t.Context(), request{isWrite: true})
 	must(s.t, c.requests[0].err)
 
-	seed := testseed.Get()
-	s.t.Log("seed", seed)
+	seed := testseed.Get(s.t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup

@@ -50,7 +50,7 @@ func (d damage) discover(_ context.Context, r *rig) ([]point, error) {
 		for part := range parts {
 			name := fmt.Sprintf("flip:%s:%dof%d", kind, part+1, parts)
 			points = append(points, point{name: name, try: func(r *rig, ctx context.Context) error {
-				random := randomFor(d.name + name)
+				random := r.randomFor(d.name + name)
 				s := state{maps.Clone(r.prepared.image), r.prepared.ledger}
 				paths := newestFiles(s.image)[kind]
 				if len(paths) == 0 {

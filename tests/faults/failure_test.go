@@ -25,12 +25,12 @@ type failure struct {
 }
 
 // failuresOf returns the failures of an operation that was recorded so many times.
-func failuresOf(o operation, calls int) []failure {
+func (r *rig) failuresOf(o operation, calls int) []failure {
 	failures := []failure{{operation: o, errno: syscall.EIO}}
 	if o.op == fleet.OpWrite {
 		failures = append(failures, failure{operation: o, errno: syscall.ENOSPC})
 	}
-	for _, i := range randomFor(o.kind + string(o.op)).Perm(calls)[:min(calls, *depth)] {
+	for _, i := range r.randomFor(o.kind + string(o.op)).Perm(calls)[:min(calls, *depth)] {
 		failures = append(failures, failure{operation: o, call: i + 1, errno: syscall.EIO})
 	}
 	return failures

@@ -18,30 +18,34 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 var (
-	percent     = flag.Int("percent", 3, "the share of the points to try; four times that of the flipped bits")
 	list        = flag.Bool("points", false, "print the names of the points instead of trying them")
-	seed        = flag.Uint64("seed", 1, "seed of the sample, the failing calls, the torn writes and the flipped bits")
 	depth       = flag.Int("depth", 1, "how many calls of each operation fail once, each in a run of its own")
 	shards      = flag.Int("shards", 1, "the number of shards")
-	lanes       = flag.Int("lanes", 1, "how many points of a phase run at once")
+	clusters    = flag.Int("clusters", 1, "how many points of a phase run side by side")
 	patience    = flag.Duration("patience", 90*time.Second, "how long nodes may take to work again")
 	ignoreSyncs = flag.String("ignore-syncs", "", "a kind of file whose fsyncs have no effect")
 )
 
+// usualPercent is the share of the points that are tried, and a quarter of the share of the flipped bits.
+const usualPercent = 3
+
 func TestMain(m *testing.M) {
-	flag.Parse()
-	debug.SetGCPercent(400) // Each fsync copies a file, into a small heap.
-	os.Exit(nodetest.Run(m))
+	if tier.SlowSuite() {
+		debug.SetGCPercent(400) // Each fsync copies a file, into a small heap.
+		os.Exit(nodetest.Run(m))
+	}
 }
 
 // randomFor returns a generator that depends only on the seed and a name, and so not on which other points exist.
-func randomFor(name string) *rand.Rand {
+func (r *rig) randomFor(name string) *rand.Rand {
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(name))
-	return rand.New(rand.NewPCG(*seed, hash.Sum64()))
+	return rand.New(rand.NewPCG(r.seed, hash.Sum64()))
 }
 
 // point is one fault at one place.
@@ -69,7 +73,7 @@ func TestFaults(t *testing.T) {
 		groups = append(groups, group{d.name, d.fixture, d.discover, 4})
 	}
 	results := &tally{}
-	t.Cleanup(func() { fmt.Printf("Points, with seed %d:\n%s", *seed, results) })
+	t.Cleanup(func() { fmt.Printf("Points:\n%s", results) })
 	for _, g := range groups {
 		t.Run(g.name, func(t *testing.T) {
 			t.Parallel()
@@ -101,7 +105,7 @@ func TestIgnoredSyncsAreNoticed(t *testing.T) {
 // run discovers the points, and tries those of the sample.
 func (g group) run(t *testing.T, results *tally) {
 	t.Helper()
-	rigs := make([]*rig, *lanes)
+	rigs := make([]*rig, *clusters)
 	for i := range rigs {
 		rigs[i] = openRig(t, g.fixture)
 	}
@@ -116,7 +120,7 @@ func (g group) run(t *testing.T, results *tally) {
 		switch {
 		case *list:
 			fmt.Printf("%s/%s\n", t.Name(), p.name)
-		case randomFor("sample"+g.name+p.name).IntN(100) >= *percent*g.weight:
+		case rigs[0].randomFor("sample"+g.name+p.name).IntN(100) >= testseed.Cases(t, usualPercent)*g.weight:
 		case p.pinned:
 			pinned = append(pinned, p)
 		default:
@@ -156,8 +160,7 @@ func (g group) try(t *testing.T, r *rig, p point, results *tally) {
 		results.add(g.name, "tried", 1)
 		if err := errors.Join(err, crash); err != nil {
 			results.add(g.name, "failed", 1)
-			t.Errorf("%v\nrerun: go test ./tests/faults -percent 100 -seed %d -depth %d -shards %d -run '%s$'\n%s",
-				err, *seed, *depth, *shards, t.Name(), &r.logs)
+			t.Errorf("%v\nthis point alone: %s\n%s", err, testseed.Command(r.seed, t.Name()+"$"), &r.logs)
 		}
 	})
 }
@@ -172,6 +175,7 @@ func openRig(t *testing.T, f *fixture) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.seed = testseed.Get(t)
 	t.Cleanup(r.close)
 	return r
 }

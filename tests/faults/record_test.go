@@ -31,7 +31,7 @@ func (p phase) record(ctx context.Context, r *rig, ignored string) (*recording, 
 		if o.op == fleet.OpSync {
 			name := fmt.Sprintf("%s:%d", o.kind, rec.calls[o])
 			rec.add("cut:"+name, state{v.syncedImage(), r.ledger()})
-			rec.add("torn:"+name, state{v.tornImage(randomFor(p.name + name)), r.ledger()})
+			rec.add("torn:"+name, state{v.tornImage(r.randomFor(p.name + name)), r.ledger()})
 		}
 		return 0
 	})
@@ -74,7 +74,7 @@ func (p phase) discover(ctx context.Context, r *rig) ([]point, error) {
 		})
 	}
 	for o, calls := range rec.calls {
-		for _, f := range failuresOf(o, calls) {
+		for _, f := range r.failuresOf(o, calls) {
 			points = append(points, point{
 				name: f.name(), try: func(r *rig, ctx context.Context) error { return f.try(ctx, r, p) },
 			})

@@ -26,6 +26,8 @@ const (
 // rig is a single node or a cluster, on which points run one after another. Its addresses stay the same, since the
 // directories of a cluster record them.
 type rig struct {
+	seed uint64 // of the sample, the failing calls, the torn writes and the flipped bits
+
 	root     string
 	options  []string // of nodes and commands
 	fleet    *fleet.Fleet

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // batch returns a JSON array of n samples.
@@ -66,7 +66,7 @@ const queriesMemoryMax = 1536 << 20
 
 // TestWorstQueries runs ten concurrent queries with the largest allowed results, and ten whose results would be larger.
 func TestWorstQueries(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p, c := start(t)
 	const hosts, minutes = 1000, 399 // with ten functions just below the limit on values
 	begin := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -175,7 +175,7 @@ func TestSilentUploads(t *testing.T) {
 
 // TestIdempotencyKeys lets one client use 70,000 keys of a shard.
 func TestIdempotencyKeys(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p, c := start(t, "SHARDS=1")
 	const clients, each = 32, 2200
 	greedy := p.NewClient(clients)

@@ -4,7 +4,6 @@ package hostile
 
 import (
 	"context"
-	"flag"
 	"io"
 	"net"
 	"os"
@@ -15,14 +14,16 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // patience is how long other clients wait for a response during an attack, on a busy machine.
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(nodetest.Run(m))
+	if tier.SlowSuite() {
+		os.Exit(nodetest.Run(m))
+	}
 }
 
 // start runs a single node, which takes node.Token, until the end of the test.

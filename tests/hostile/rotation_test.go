@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // load is clients that write through all nodes over HTTPS, with one token.
@@ -71,7 +72,7 @@ func (l *load) use(token string) {
 
 // TestRotation changes the token of clients, the certificate of all nodes and the key of the cluster under load.
 func TestRotation(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	expires := time.Now().Add(time.Hour)
 	authority := certs.New(t, "authority", expires, nil)
 	first, second := certs.New(t, "first", expires, authority), certs.New(t, "second", expires, authority)

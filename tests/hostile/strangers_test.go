@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestIdleConnections opens as many connections as a node accepts. Each sends one request without a token and stays
@@ -75,7 +76,7 @@ func TestIdleConnectionsLeaveFilesForTheLog(t *testing.T) {
 // TestUnreadResponses opens as many connections as a node accepts. Each requests, without a token, more than the socket
 // buffers hold, and reads one byte.
 func TestUnreadResponses(t *testing.T) {
-	nodetest.Long(t)
+	tier.Long(t)
 	p, _ := start(t)
 	var silent crowd
 	defer silent.close()

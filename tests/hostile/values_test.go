@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -67,7 +68,7 @@ func TestHugeValues(t *testing.T) {
 	}
 	expect(t, c, http.StatusCreated, "POST", "/metrics", `{"metric_name":"cpu_usage","value":1,"tags":{"host":"a"}}`)
 	m := &meter{t: t, client: c, values: hugeValues}
-	if testing.Short() {
+	if !tier.IsLong() {
 		m.values = hugeValues[:1]
 	}
 	m.allocated()

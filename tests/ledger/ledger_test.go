@@ -10,13 +10,12 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	ledgers       = flag.Int("ledgers", 30, "how many ledgers to import")
-	showsWarnings = flag.Bool("warnings", false, "log the commands of the ledgers with warnings or stops")
-	firstSeed     = flag.Uint64("seed", 1, "of the first ledger; the others have the next numbers")
-)
+var showsWarnings = flag.Bool("warnings", false, "log the commands of the ledgers with warnings or stops")
+
+const ledgers = 30
 
 // verdict is what became of a ledger.
 type verdict string
@@ -31,23 +30,23 @@ const (
 
 func TestImportsConserveMoney(t *testing.T) {
 	s, counts := newShop(t), map[verdict]int{}
-	for i := range uint64(*ledgers) {
-		seed := *firstSeed + i
+	seeds := testseed.Range(t, ledgers)
+	for _, seed := range seeds {
 		b := &bookkeeper{shop: s, ledger: newLedger(seed), metric: fmt.Sprint("ledger_", seed)}
 		v := b.importAll()
 		counts[v]++
 		if (v == warned || v == stopped) && *showsWarnings {
-			t.Logf("-seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
+			t.Logf("seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
 		}
 		if v == wrong || v == unsettled {
-			t.Errorf("-seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
+			t.Errorf("seed %d: %s; traits: %s\n%s", seed, v, strings.Join(b.ledger.traits(), ", "), &b.log)
 		}
 	}
 	for _, v := range []verdict{right, warned, stopped, unsettled, wrong} {
-		t.Logf("%s: %d (%.1f %%)", v, counts[v], 100*float64(counts[v])/float64(*ledgers))
+		t.Logf("%s: %d (%.1f %%)", v, counts[v], 100*float64(counts[v])/float64(len(seeds)))
 	}
-	if *ledgers >= 30 && 4*counts[right] < 3**ledgers {
-		t.Errorf("only %d of %d ledgers are right at once, want three quarters", counts[right], *ledgers)
+	if len(seeds) >= ledgers && 4*counts[right] < 3*len(seeds) {
+		t.Errorf("only %d of %d ledgers are right at once, want three quarters", counts[right], len(seeds))
 	}
 }
 

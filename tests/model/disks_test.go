@@ -3,15 +3,14 @@ package model
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/tmpfs"
 )
 
 // ampleBytes is the free space of a volume without a fault. It takes no memory.
@@ -25,7 +24,7 @@ func (w *world) attachDisk(n *fleet.Node) {
 	}
 	volume := n.Dir
 	must(w.t, os.MkdirAll(volume, 0o700))
-	err := syscall.Mount("tmpfs", volume, "tmpfs", 0, fmt.Sprint("size=", ampleBytes))
+	err := tmpfs.Mount(volume, ampleBytes)
 	if errors.Is(err, os.ErrPermission) {
 		w.t.Logf("full disks are not tested, because no tmpfs can be mounted: %v", err)
 		w.features = slices.DeleteFunc(slices.Clone(w.features), func(name string) bool { return name == "volumes" })
@@ -35,7 +34,7 @@ func (w *world) attachDisk(n *fleet.Node) {
 	n.Dir = filepath.Join(volume, "data")
 	w.t.Cleanup(func() {
 		n.Kill()
-		must(w.t, syscall.Unmount(volume, syscall.MNT_DETACH))
+		must(w.t, tmpfs.Detach(volume))
 	})
 }
 
@@ -43,12 +42,7 @@ func (w *world) attachDisk(n *fleet.Node) {
 func (w *world) setFreeSpace(n *fleet.Node, bytes uint64) {
 	volume := filepath.Dir(n.Dir)
 	must(w.t, fleet.Await(w.ctx, *patienceFlag, func(context.Context) error {
-		var stat syscall.Statfs_t
-		if err := syscall.Statfs(volume, &stat); err != nil {
-			return err
-		}
-		used := (stat.Blocks - stat.Bfree) * uint64(stat.Bsize)
-		return syscall.Mount("tmpfs", volume, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("size=", used+bytes))
+		return tmpfs.SetFreeSpace(volume, int64(bytes))
 	}))
 }
 

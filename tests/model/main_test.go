@@ -2,8 +2,8 @@
 package model
 
 import (
+	"cmp"
 	"flag"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -14,65 +14,59 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 var (
-	seedFlag     = flag.Uint64("seed", 0, "the first of consecutive seeds, one for each cluster; 0: fresh ones")
-	durationFlag = flag.Duration("duration", 0, "end the seeds after this time; until then fresh ones follow")
-	clustersFlag = flag.Int("clusters", 1, "clusters that run side by side")
+	durationFlag = flag.Duration("duration", 0, "the seeds begin no step after this time; 0: 150 s, times CASES")
+	clustersFlag = flag.Int("clusters", 3, "seeds that run side by side")
 	stepsFlag    = flag.Int("steps", 300, "steps that a seed draws")
 	withFlag     = flag.String("with", "", "features and steps that every seed has, separated by commas")
 	withoutFlag  = flag.String("without", "", "features and steps that no seed has")
 	oftenFlag    = flag.String("often", "", "steps that every seed has, five times as often as usual")
-	scriptFlag   = flag.String("script", "", "replay the files that match this pattern")
-	shortenFlag  = flag.Bool("shorten", false, "remove the steps that the finding of -script does not need")
+	scriptFlag   = flag.String("script", "testdata/*.txt", "the files that TestScripts replays")
+	shortenFlag  = flag.Bool("shorten", false, "remove the steps that the finding of a script does not need")
 	continueFlag = flag.Bool("continue", false, "after a finding, go on without that step, or with the next seed")
 	releaseFlag  = flag.String("release", "", "the server of the last release, from which some seeds upgrade")
 	patienceFlag = flag.Duration("patience", 3*time.Minute, "how long anything that must happen may take")
 	logsFlag     = flag.String("logs", "", "a directory for the script and the nodes' logs of each finding")
 )
 
-func isRequested() bool { return *seedFlag != 0 || *durationFlag != 0 || *scriptFlag != "" }
+const usualDuration = 150 * time.Second
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if !isRequested() {
-		os.Exit(m.Run())
+	if tier.SlowSuite() {
+		runtime.GOMAXPROCS(runtime.NumCPU() + 4**clustersFlag) // Each node's disk blocks a thread in a system call.
+		os.Exit(nodetest.Run(m))
 	}
-	runtime.GOMAXPROCS(runtime.NumCPU() + 4**clustersFlag) // Each node's disk blocks a thread in a system call.
-	os.Exit(nodetest.Run(m))
 }
 
+// TestModel runs the scripts that SEED and the following seeds draw.
 func TestModel(t *testing.T) {
-	if !isRequested() {
-		t.Skip("needs -seed, -duration or -script: run make test-model or make soak")
+	t.Parallel()
+	total := newTally(cmp.Or(*durationFlag, testseed.Cases(t, usualDuration)))
+	defer func() { t.Log(total) }()
+	testseed.SideBySide(testseed.Range(t, *clustersFlag), *clustersFlag, func(seed uint64) {
+		if !total.isOver() && (*continueFlag || !t.Failed()) {
+			runSeed(t, seed, total)
+		}
+	})
+}
+
+// TestScripts replays the scripts of past findings, and of faults that would take too much of a seed's time.
+func TestScripts(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob(*scriptFlag)
+	if len(files) == 0 {
+		t.Fatalf("no script %s: %v", *scriptFlag, err)
 	}
-	total := newTally()
+	total := newTally(*durationFlag)
 	defer func() { t.Log(total) }()
 	var clusters sync.WaitGroup
 	defer clusters.Wait()
-	if *scriptFlag != "" {
-		files, err := filepath.Glob(*scriptFlag)
-		if len(files) == 0 {
-			t.Fatalf("no script %s: %v", *scriptFlag, err)
-		}
-		for _, file := range files {
-			clusters.Go(func() { t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) }) })
-		}
-		if *seedFlag == 0 {
-			return
-		}
-	}
-	for i := range uint64(*clustersFlag) {
-		clusters.Go(func() {
-			if *seedFlag != 0 {
-				runSeed(t, *seedFlag+i, total)
-				return
-			}
-			for !total.isOver() && (*continueFlag || !t.Failed()) {
-				runSeed(t, 1+rand.Uint64N(1e9), total)
-			}
-		})
+	for _, file := range files {
+		clusters.Go(func() { t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) }) })
 	}
 }
 

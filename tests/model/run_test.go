@@ -123,10 +123,10 @@ func (w *world) report(done script, finding error) {
 	if *logsFlag == "" {
 		var logs strings.Builder
 		w.Logs(&logs)
-		w.t.Logf("%s\nreplay this with -script FILE, and add -shorten:\n%s", &logs, done)
+		w.t.Logf("%s\nreplay this with -run Scripts -script FILE, and add -shorten:\n%s", &logs, done)
 		return
 	}
-	name := strings.NewReplacer("TestModel/", "", "/", "-").Replace(w.t.Name())
+	name := strings.NewReplacer("TestModel/", "", "TestScripts/", "", "/", "-").Replace(w.t.Name())
 	dir := filepath.Join(*logsFlag, fmt.Sprint(name, "-", len(done.steps)))
 	files := map[string]string{"script": done.String(), "notifications": fmt.Sprint(w.inbox.received())}
 	for _, n := range w.Nodes {

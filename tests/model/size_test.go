@@ -3,7 +3,6 @@ package model
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -16,6 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -24,16 +25,11 @@ const (
 	sizeDays, sizeSeries, sizePoints = 24, 25, 7000
 )
 
-var (
-	sizeFlag  = flag.Bool("size", false, "also run the tests of the size limit")
-	sizeRatio = regexp.MustCompile(`(?m)^raftmetrics_retention_size_used_ratio (.*)$`)
-)
+var sizeRatio = regexp.MustCompile(`(?m)^raftmetrics_retention_size_used_ratio (.*)$`)
 
 // TestRetentionSize has three nodes take in three times their RETENTION_SIZE, and kills one on the way.
 func TestRetentionSize(t *testing.T) {
-	if !*sizeFlag || !isRequested() {
-		t.Skip("needs -size, with -seed or -duration")
-	}
+	tier.Long(t)
 	t.Parallel()
 	ctx := t.Context()
 	f, err := fleet.New(ctx, fleet.Options{
@@ -53,7 +49,7 @@ func TestRetentionSize(t *testing.T) {
 	peaks := watchDiskPeaks(ctx, f)
 	defer peaks()
 	const day = 24 * time.Hour
-	end, random := time.Now().Truncate(day), rand.New(rand.NewPCG(*seedFlag, 0))
+	end, random := time.Now().Truncate(day), rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for age := sizeDays; age > 0; age-- {
 		for n := range sizeSeries {
 			must(t, postTo(ctx, f.Nodes[n%3], "/write", randomDay(random, n, end.Add(-time.Duration(age)*day))))
@@ -73,8 +69,8 @@ func TestRetentionSize(t *testing.T) {
 	})
 	await(f.Nodes[1].Verify)
 	files, all := peaks()
-	t.Logf("seed %d: %d of %d days are kept within %d MiB; peak of a node: %.1f MiB of shard files, %.1f MiB in all",
-		*seedFlag, kept, sizeDays, sizeLimit>>20, float64(files)/(1<<20), float64(all)/(1<<20))
+	t.Logf("%d of %d days are kept within %d MiB; peak of a node: %.1f MiB of shard files, %.1f MiB in all",
+		kept, sizeDays, sizeLimit>>20, float64(files)/(1<<20), float64(all)/(1<<20))
 	// For two shards, docs/operations/retention.md asks for a disk of three times the limit.
 	if kept < 4 || files > 3*sizeLimit {
 		t.Error("want at least 4 days, and files within three times the limit")

@@ -12,6 +12,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -24,19 +26,11 @@ const (
 // TestRepairsUnderSizeLimit gives four nodes that are just within their size limit every wrong reason to expire days,
 // in a random order, and then a right one.
 func TestRepairsUnderSizeLimit(t *testing.T) {
-	if !*sizeFlag || !isRequested() {
-		t.Skip("needs -size, with -seed or -duration")
-	}
+	tier.Long(t)
 	t.Parallel()
-	run := func(seed uint64) bool {
-		return t.Run("seed="+strconv.FormatUint(seed, 10), func(t *testing.T) { newLimited(t, seed).run() })
-	}
-	if *seedFlag != 0 {
-		run(*seedFlag)
-		return
-	}
-	for end := time.Now().Add(*durationFlag); time.Now().Before(end); {
-		if passed := run(1 + rand.Uint64N(1e9)); !passed && !*continueFlag {
+	for _, seed := range testseed.Range(t, 1) {
+		passed := t.Run("seed="+strconv.FormatUint(seed, 10), func(t *testing.T) { newLimited(t, seed).run() })
+		if !passed && !*continueFlag {
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 // tally counts what all runs have done. It is safe for concurrent use.
 type tally struct {
 	began time.Time
+	limit time.Duration // 0: none
 	mu    struct {
 		sync.Mutex
 		runs    int
@@ -25,13 +26,13 @@ type tally struct {
 	}
 }
 
-func newTally() *tally {
-	t := &tally{began: time.Now()}
+func newTally(limit time.Duration) *tally {
+	t := &tally{began: time.Now(), limit: limit}
 	t.mu.steps = map[string]int{}
 	return t
 }
 
-func (t *tally) isOver() bool { return *durationFlag > 0 && time.Since(t.began) > *durationFlag }
+func (t *tally) isOver() bool { return t.limit > 0 && time.Since(t.began) > t.limit }
 
 func (t *tally) count(step string) {
 	t.mu.Lock()

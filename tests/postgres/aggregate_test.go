@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -207,12 +206,10 @@ func textOf(rows []map[string]any) string {
 	return fmt.Sprint(rows)
 }
 
-var requests = flag.Int("requests", 30, "requests of TestAggregateTableEqualsTheAPI for each token")
-
 func TestAggregateTableEqualsTheAPI(t *testing.T) {
 	t.Parallel()
-	seed := testseed.Get()
-	t.Log("seed", seed)
+	requests := testseed.Cases(t, 30) // for each token
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := start(t)
 	s.write(t, 300, func(i int) string {
@@ -221,15 +218,15 @@ func TestAggregateTableEqualsTheAPI(t *testing.T) {
 	})
 	for _, token := range []string{node.Token, restrictedToken} {
 		conn, withRows := s.connect(t, token), 0
-		for range *requests {
+		for range requests {
 			rows := s.compareAggregate(t, conn, randomRequest(random))
 			if token == restrictedToken && strings.Contains(textOf(rows), "db-1") {
 				t.Fatalf("the restricted token reads %v", rows)
 			}
 			withRows += min(1, len(rows))
 		}
-		t.Logf("%d of %d requests have rows", withRows, *requests)
-		if withRows < *requests/4 {
+		t.Logf("%d of %d requests have rows", withRows, requests)
+		if withRows < requests/4 {
 			t.Error("that is too few")
 		}
 	}

@@ -23,14 +23,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/pgserver"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	eventCount = flag.Int("events", 30_000, "events of TestBill and BenchmarkEvents")
-	killEvery  = flag.Duration("kill-every", 2*time.Second, "time between the kills of TestBill")
-	sendFor    = flag.Duration("send-for", 5*time.Second, "time that each producer of TestBill takes")
-	keyWait    = flag.Duration("key-wait", 0, "TestBill replays its keys after this time; 0: it takes new keys")
+const (
+	killEvery = 2 * time.Second
+	sendFor   = 5 * time.Second // by each producer of TestBill
 )
+
+var keyWait = flag.Duration("key-wait", 0, "TestBill replays its keys after this time; 0: it takes new keys")
 
 type order struct {
 	customer string
@@ -174,7 +175,7 @@ func killDuring(t *testing.T, f *fleet.Fleet, tasks ...func()) {
 		done()
 	}()
 	kills := 0
-	for last := time.Now(); fleet.Pause(running, *killEvery-time.Since(last)) == nil; kills++ {
+	for last := time.Now(); fleet.Pause(running, killEvery-time.Since(last)) == nil; kills++ {
 		last = time.Now()
 		n := f.Nodes[kills%len(f.Nodes)]
 		n.Kill()
@@ -200,15 +201,16 @@ func TestBill(t *testing.T) {
 	for _, n := range f.Nodes {
 		s.clients = append(s.clients, n.Client)
 	}
-	all, leaving := orders(*eventCount, "customer-", 1000), orders(*eventCount/20, "leaving-", 1)
+	events := testseed.Cases(t, 30_000)
+	all, leaving := orders(events, "customer-", 1000), orders(events/20, "leaving-", 1)
 	path := filepath.Join(t.TempDir(), "orders.ndjson")
 	must(t, os.WriteFile(path, ndjson(all), 0o600))
-	later := func(part time.Duration) { _ = fleet.Pause(t.Context(), *sendFor/part) }
+	later := func(part time.Duration) { _ = fleet.Pause(t.Context(), sendFor/part) }
 
 	s.produce("leaving", leaving, 1000, 0)
 	killDuring(t, f,
-		func() { s.produce("a", all, 1000, *sendFor) },
-		func() { s.produce("b", all, 733, *sendFor) },
+		func() { s.produce("a", all, 1000, sendFor) },
+		func() { s.produce("b", all, 733, sendFor) },
 		func() { later(3); s.importFile(path) },
 		func() { later(2); s.do(http.MethodDelete, "/metrics/order_cents?tag.customer=leaving-0", "") })
 	s.do(http.MethodPost, "/cluster/flush", "")
@@ -248,7 +250,7 @@ func TestBill(t *testing.T) {
 // BenchmarkEvents stores events with UUIDs in batches of 1,000 in one node and in PostgreSQL, and then replays them.
 // The CPU time includes a flush or checkpoint. The bytes are those of tables and indexes, without write-ahead logs.
 func BenchmarkEvents(b *testing.B) {
-	all, dir := orders(*eventCount, "customer-", 1000), b.TempDir()
+	all, dir := orders(testseed.Cases(b, 1_000_000), "customer-", 1000), b.TempDir()
 	l := newLedger(b, "fsync=on")
 	p, err := node.Start(b.Context(), nodetest.Binary(), dir, "AUTH_TOKEN="+node.Token)
 	must(b, err)

@@ -18,14 +18,10 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/pgserver"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	corpus    = flag.String("corpus", "testdata/corpus/*.sql", "the files whose statements TestCorpus compares")
-	generated = flag.Int("statements", 150, "how many statements TestGenerated compares")
-	seed      = flag.Uint64("seed", 1, "of TestGenerated; 0 for a random one")
-	formsOf   = flag.Int("forms", 1, "run every nth statement also in its other forms, and over HTTP")
-)
+var corpus = flag.String("corpus", "testdata/corpus/*.sql", "the files whose statements TestCorpus compares")
 
 // TestCorpus reads one statement from each line. Commands such as SET may precede it, and " -- $ a | b" gives it
 // parameters.
@@ -47,13 +43,10 @@ func TestCorpus(t *testing.T) {
 }
 
 func TestGenerated(t *testing.T) {
-	if *seed == 0 {
-		*seed = rand.Uint64()
-	}
-	t.Logf("-seed %d", *seed)
+	seed, generated := testseed.Get(t), testseed.Cases(t, 150)
 	j := newJudge(t)
 	compare := func(root string, count int) {
-		dice := rand.New(rand.NewPCG(*seed, 0))
+		dice := rand.New(rand.NewPCG(seed, 0))
 		for seen := map[string]bool{}; len(seen) < count; {
 			if line := generate(dice, root); !seen[line] {
 				seen[line] = true
@@ -61,8 +54,8 @@ func TestGenerated(t *testing.T) {
 			}
 		}
 	}
-	naming := *generated / 4
-	compare("{statement}", *generated-naming)
+	naming := generated / 4
+	compare("{statement}", generated-naming)
 	compare("{naming}", naming)
 }
 
@@ -115,9 +108,6 @@ var groupsByTitle = regexp.MustCompile(`GROUP BY (ROLLUP \()?"(Time|Value|VALUE|
 
 func (j *judge) verdict(c testCase) (verdict, why string) {
 	forms := c.forms()
-	if j.statements%*formsOf != 0 {
-		forms = forms[:1]
-	}
 	want, err := j.run(j.postgres, c, forms[0])
 	if err != nil {
 		return "invalid", err.Error()

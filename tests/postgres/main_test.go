@@ -3,7 +3,6 @@ package postgres
 
 import (
 	"database/sql/driver"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -17,14 +16,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if testing.Short() {
-		return // All tests are long, and need not wait for a build.
+	if tier.SlowSuite() {
+		os.Exit(nodetest.Run(m))
 	}
-	os.Exit(nodetest.Run(m))
 }
 
 const restrictedToken = "only-the-web-hosts"

@@ -7,8 +7,6 @@ import (
 	"github.com/prometheus/prometheus/promql/promqltest"
 )
 
-const seed = 1 // of the flushes
-
 func TestBuiltins(t *testing.T) {
 	t.Parallel()
 	engine := promqltest.NewTestEngine(t, false, 0, promqltest.DefaultMaxSamplesPerQuery)

@@ -17,6 +17,7 @@ import (
 
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // chosen is what Grafana puts for variables when some values are chosen. Longer names are first.
@@ -131,7 +132,7 @@ func compareValues(t *testing.T, variable []string, ours *adapter.Engine, promet
 func fillBoth(t *testing.T, ours *store, prometheus storage.Storage) (names []string) {
 	t.Helper()
 	ours.calm = true
-	random, all := rand.New(rand.NewPCG(seed, 0)), targets(t)
+	random, all := rand.New(rand.NewPCG(testseed.Get(t), 0)), targets(t)
 	for _, half := range [][]target{all[:len(all)/2], all[len(all)/2:]} {
 		for _, id := range ours.shards.All() {
 			if err := ours.flush(t.Context(), id); err != nil {

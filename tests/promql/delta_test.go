@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const (
@@ -103,8 +104,7 @@ func deltaStore(t *testing.T) *store {
 // with the given probability.
 func randomDeltas(t *testing.T, idle float64) (all []delta) {
 	t.Helper()
-	t.Logf("seed %d", *firstSeed)
-	r := rand.New(rand.NewPCG(*firstSeed, 2))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	for at := int64(minute + 7000); at < 3*hour; at += minute {
 		for _, series := range [][2]string{{"n_total", "a"}, {"n_total", "b"}, {"h", "a"}, {"h", "b"}} {
 			if r.Float64() >= idle {
@@ -233,8 +233,7 @@ func TestTableWarnsOfOmittedHistograms(t *testing.T) {
 // TestSparseDeltasAreExact checks every window over intervals that are empty, short, or separated by pauses.
 func TestSparseDeltasAreExact(t *testing.T) {
 	t.Parallel()
-	t.Logf("seed %d", *firstSeed)
-	r := rand.New(rand.NewPCG(*firstSeed, 3))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	for _, length := range []int64{0, 5, minute} {
 		var all []delta
 		for at := int64(minute); at < 2*hour; at += 2*length + 1 + r.Int64N(6*minute) {

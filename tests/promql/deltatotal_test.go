@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // recentReads rejects reads of samples that reach back to the beginning of time.
@@ -31,8 +32,7 @@ func (s recentReads) Samples(ctx context.Context, req inbound.SamplesRequest) (r
 // must have the same bits wherever the read begins, or a recorded total could fall.
 func TestTotalsBeginWithSums(t *testing.T) {
 	t.Parallel()
-	t.Logf("seed %d", *firstSeed)
-	r := rand.New(rand.NewPCG(*firstSeed, 3))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	s := deltaStore(t)
 	a, _ := s.AppenderV2(t.Context()).(*appender)
 	// The tags of each series are among those of the next one, which ends earlier.

@@ -11,14 +11,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // storeEvents writes a day of the series events_total{of="a"} to files and memory. Its samples crowd at every third
 // full hour and in the milliseconds next to it, and are single in between. It returns them by millisecond.
 func storeEvents(t *testing.T, s *store) map[int64][]float64 {
 	t.Helper()
-	t.Logf("seed %d", *firstSeed)
-	r := rand.New(rand.NewPCG(*firstSeed, 4))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	series, err := metric.ParseSeriesKey(`events_total{of="a"}`)
 	if err != nil {
 		t.Fatal(err)

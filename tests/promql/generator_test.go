@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -168,8 +169,14 @@ func (r random) query() adapter.Query {
 		}
 		q.End = q.Start.Add(time.Duration(r.IntN(200))*q.Step + time.Duration(r.IntN(2))*time.Second/2)
 	}
+	// A subquery is evaluated at each of its own steps, also in the weeks after the last sample.
+	if span := 13 * time.Hour; subqueryRange.MatchString(text) && q.End.Sub(q.Start) > span {
+		q.End = q.Start.Add(span)
+	}
 	return q
 }
+
+var subqueryRange = regexp.MustCompile(`\[\w+:\w*\]`)
 
 // relabeled returns an expression with other labels, also from and to the name that a function may have dropped.
 func (r random) relabeled(of string) string {

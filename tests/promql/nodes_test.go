@@ -27,19 +27,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
 var releaseFlag = flag.String("release", "", "the binary of the last release, which one of three nodes then runs")
 
-func TestMain(m *testing.M) { os.Exit(nodetest.Run(m)) }
+func TestMain(m *testing.M) {
+	tier.SlowSuite(
+		"TestRandomQueriesAgreeWithPrometheus", "TestLargeRangesAreSliced", "TestPagesAgreeWithHindsight",
+		"TestWaitingLosesNoPage", "TestScrapedAlertsDoNotWait",
+	)
+	os.Exit(nodetest.Run(m))
+}
 
 // TestNodesAgreeWithPrometheus sends random queries to real nodes, while the samples are in memory and when they are in
 // files. With one replica of each shard three nodes must read from each other; one of them has pushdown switched off.
 func TestNodesAgreeWithPrometheus(t *testing.T) {
 	t.Parallel()
-	seed := *firstSeed
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	prometheus := teststorage.New(t)
 	randomFill(t, seed, asSent{prometheus.AppenderV2(t.Context())})
 	for _, size := range []int{1, 3} {
@@ -49,14 +56,14 @@ func TestNodesAgreeWithPrometheus(t *testing.T) {
 			randomFill(t, seed, &remoteWriter{t: t, to: nodes[0].Client})
 			r := random{Rand: rand.New(rand.NewPCG(seed, uint64(size))), anyOrder: true}
 			for _, where := range []string{"in memory", "from files"} {
-				points := 0
-				for i := range *queriesFlag {
+				queries, points := testseed.Cases(t, comparedQueries), 0
+				for i := range queries {
 					q := r.query()
 					points += compare(t, q, queryNode(t.Context(), nodes[i%size].Client, q),
 						queryPrometheus(t.Context(), prometheus, q))
 				}
-				t.Logf("%s: %d queries, %d points compared", where, *queriesFlag, points)
-				if points < 10**queriesFlag {
+				t.Logf("%s: %d queries, %d points compared", where, queries, points)
+				if points < 10*queries {
 					t.Error("too little was compared")
 				}
 				if a, err := nodes[0].Client.Do(t.Context(), http.MethodPost, "/cluster/flush", ""); err != nil ||

@@ -117,8 +117,7 @@ func (d disruption) check(t *testing.T, interval time.Duration) {
 	from, until := outages[0].From, outages[d.times-1].Until
 	end := until.Add(5 * time.Minute)
 
-	fleetSeed := testseed.Get()
-	t.Logf("SEED=%d", fleetSeed)
+	fleetSeed := testseed.Get(t)
 	fleet := senders.New(fleetSeed, start, 4, senders.Kinds...)
 	dies, heats, cools := fleet.Hosts[0], fleet.Hosts[1], fleet.Hosts[2]
 	dies.Name, dies.Leaves = "dies", from
@@ -195,7 +194,7 @@ func TestOutagesEndWaiting(t *testing.T) {
 				),
 				{Alert: "Hot", Expression: `system_uptime{host="telegraf-1"} > 0`, For: 6 * time.Minute},
 			}})
-			fleet := senders.New(seed, time.Now(), 2, senders.Telegraf)
+			fleet := senders.New(1, time.Now(), 2, senders.Telegraf)
 			from := time.Now().Add(3 * time.Minute)
 			end := from.Add(20 * time.Minute)
 			fleet.Outages = d.outages(from)

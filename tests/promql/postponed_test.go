@@ -67,7 +67,7 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 	from := g.Slot(start.Add(4 * time.Minute)).Add(2 * time.Second)
 	until := from.Add(length)
 	end := until.Add(4 * time.Minute)
-	fleet := senders.New(seed, start, *hostsFlag, senders.Telegraf)
+	fleet := senders.New(1, start, *hostsFlag, senders.Telegraf)
 	fleet.Outages = []senders.Outage{{From: from, Until: until}}
 	fleet.Hosts[0].Name, fleet.Hosts[0].Leaves = "dies", from
 	fleet.Hosts[1].Name, fleet.Hosts[1].Backoff = "first", 0

@@ -2,7 +2,6 @@ package promql
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -24,9 +23,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var queriesFlag = flag.Int("queries", 60, "the number of random queries for each comparison with Prometheus")
 
 // prometheusEngine is configured as a Prometheus server is by default.
 var prometheusEngine = promql.NewEngine(promql.EngineOpts{
@@ -105,8 +103,7 @@ var hasSubquery = regexp.MustCompile(`:\w*]`)
 // TestRandomQueriesAgreeWithPrometheus compares every way of evaluating a query with Prometheus' engine over its TSDB.
 func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 	t.Parallel()
-	seed := *firstSeed
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	prometheus := teststorage.New(t)
 	randomFill(t, seed, prometheus.AppenderV2(t.Context()))
 	engines := map[string]*adapter.Engine{}
@@ -128,8 +125,8 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 		}
 	}
 	r := random{Rand: rand.New(rand.NewPCG(seed, 4)), anyOrder: true}
-	points, rejected := 0, 0
-	for range *queriesFlag {
+	queries, points, rejected := testseed.Cases(t, comparedQueries), 0, 0
+	for range queries {
 		q := r.query()
 		want := queryPrometheus(t.Context(), prometheus, q)
 		for name, e := range engines {
@@ -149,8 +146,8 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d queries in %d ways: %d points compared, %d too large", *queriesFlag, len(engines), points, rejected)
-	if points < 100**queriesFlag || rejected > *queriesFlag {
+	t.Logf("%d queries in %d ways: %d points compared, %d too large", queries, len(engines), points, rejected)
+	if points < 100*queries || rejected > queries {
 		t.Error("too little was compared")
 	}
 	for _, l := range small {
@@ -181,8 +178,9 @@ func TestLargeRangesAreSliced(t *testing.T) {
 	t.Parallel()
 	s, prometheus := openStore(t), teststorage.New(t)
 	t.Cleanup(func() { _ = s.Close() })
-	randomFill(t, *firstSeed, s.AppenderV2(t.Context()))
-	randomFill(t, *firstSeed, prometheus.AppenderV2(t.Context()))
+	seed := testseed.Get(t)
+	randomFill(t, seed, s.AppenderV2(t.Context()))
+	randomFill(t, seed, prometheus.AppenderV2(t.Context()))
 	const memory = 400 << 10
 	small := &limited{store: s, bytesMax: memory}
 	for _, e := range []*adapter.Engine{

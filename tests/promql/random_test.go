@@ -2,7 +2,6 @@ package promql
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -21,14 +20,15 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var firstSeed = flag.Uint64("seed", 1, "the first seed of random samples and queries")
 
 const (
 	randomStores  = 3
 	randomQueries = 300 // of each store
-	hour          = 3600_000
+	// comparedQueries is the number of random queries in each comparison with Prometheus.
+	comparedQueries = 60
+	hour            = 3600_000
 	// tolerance is the relative difference that another order of additions may make.
 	tolerance = 1e-11
 )
@@ -41,7 +41,7 @@ func (s *store) Reserve(context.Context) (aggregate.MemoryBudget, func(), error)
 // TestPushedQueriesAgree runs random queries over random samples twice: once entirely in the engine, and once with
 // aggregations pushed down to package rangefunc.
 func TestPushedQueriesAgree(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+randomStores; seed++ {
+	for _, seed := range testseed.Range(t, randomStores) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := random{Rand: rand.New(rand.NewPCG(seed, 1))}
 			s := openStore(t)
@@ -82,8 +82,7 @@ func (s whole) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdata
 // TestNewestSamplesSuffice runs instant queries, which are served from the series list where no newer sample exists,
 // and compares the results with those computed from all samples. Some series have histograms.
 func TestNewestSamplesSuffice(t *testing.T) {
-	r := random{Rand: rand.New(rand.NewPCG(*firstSeed, 2))}
-	t.Logf("seed %d", *firstSeed)
+	r := random{Rand: rand.New(rand.NewPCG(testseed.Get(t), 2))}
 	s := openStore(t)
 	t.Cleanup(func() { _ = s.Close() })
 	r.fill(t, s.AppenderV2(t.Context()))

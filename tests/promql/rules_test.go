@@ -30,6 +30,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // ruleTests is a file that `promtool test rules` takes.
@@ -115,7 +116,7 @@ func TestRulesOfPromtool(t *testing.T) {
 	} {
 		files = append(files, filepath.Join(folder, name))
 	}
-	if !testing.Short() {
+	if tier.IsLong() {
 		files = append(files, filepath.Join(folder, "long-period.yml"))
 	}
 	for _, file := range files {

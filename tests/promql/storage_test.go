@@ -28,6 +28,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const shards = 2
@@ -44,11 +46,11 @@ type store struct {
 	calm   bool // all stays in memory
 }
 
-// newStore returns an empty store for some lines of Prometheus' tests, which want some 280. With -short they have no
-// files.
+// newStore returns an empty store for some lines of Prometheus' tests, which want some 280. Only in .ci/long do they
+// have files.
 func newStore(tb testing.TB) storage.Storage {
 	tb.Helper()
-	if testing.Short() {
+	if !tier.IsLong() {
 		return open(tb, memory.New(memory.Options{}), func() error { return nil })
 	}
 	return openStore(tb)
@@ -73,7 +75,7 @@ func openCaching(tb testing.TB, cacheBytes int64) *store {
 
 func open(tb testing.TB, data outbound.Storage, closeIt func() error) *store {
 	tb.Helper()
-	s := &store{data: data, close: closeIt, random: rand.New(rand.NewPCG(seed, 0))}
+	s := &store{data: data, close: closeIt, random: rand.New(rand.NewPCG(testseed.Get(tb), 0))}
 	var err error
 	if s.shards, err = shard.NewMap(shards, shards); err != nil {
 		tb.Fatal(err)

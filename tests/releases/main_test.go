@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 var record = flag.String("record", "", "the name of a release, whose recording and data are written by -binary")
@@ -24,7 +25,7 @@ var record = flag.String("record", "", "the name of a release, whose recording a
 func skipUnlessAmong(t *testing.T, release string, chosen ...string) {
 	t.Helper()
 	if !slices.Contains(chosen, release) {
-		nodetest.Long(t)
+		tier.Slow(t)
 	}
 }
 
@@ -46,6 +47,6 @@ func lastRelease(t *testing.T) string {
 }
 
 func TestMain(m *testing.M) {
-	flag.Parse()
+	tier.SlowSuite("TestStored")
 	os.Exit(nodetest.Run(m))
 }

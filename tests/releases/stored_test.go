@@ -27,6 +27,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // versions has a folder for each release, with what it stored.
@@ -164,7 +165,7 @@ func TestStored(t *testing.T) {
 				continue // the release made none
 			}
 			t.Run(filepath.Base(folder)+" "+strings.TrimSuffix(name, ".tar.zst"), func(t *testing.T) {
-				nodetest.Long(t)
+				tier.Slow(t)
 				t.Parallel()
 				restored, err := parse(revision.ReplaceAllString(string(text), `"revision":"<number>"`))
 				must(t, err)

@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // forScripts runs a script for each seed, on three nodes with one shard, under load and without other faults.
 func forScripts(t *testing.T, script func(w *world)) {
 	t.Helper()
-	for seed := uint64(1); seed <= shortened(*seedsFlag/4); seed++ {
+	for _, seed := range testseed.Range(t, shortened(50)) {
 		result := runWith(t, seed, func() Result {
 			w := newWorld(seed, None, nil)
 			drawn := drawSwarm(w.rng)

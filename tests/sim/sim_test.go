@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"strconv"
@@ -10,12 +9,8 @@ import (
 	"testing/cryptotest"
 
 	"go.uber.org/goleak"
-)
 
-var (
-	seedFlag  = flag.Uint64("seed", 0, "run this seed only")
-	seedsFlag = flag.Uint64("seeds", 200, "how many seeds to run; -short runs a quarter of them")
-	firstFlag = flag.Uint64("first", 1, "the first of the seeds to run")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -32,12 +27,13 @@ func runWith(t *testing.T, seed uint64, do func() Result) Result {
 	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		cryptotest.SetGlobalRandom(t, seed)
 		result = do()
+		t.Logf("trace %x", result.Trace)
 	})
 	return result
 }
 
 // shortened returns how many of some seeds to run: under -short a quarter.
-func shortened(seeds uint64) uint64 {
+func shortened(seeds int) int {
 	if testing.Short() {
 		return (seeds + 3) / 4
 	}
@@ -46,18 +42,12 @@ func shortened(seeds uint64) uint64 {
 
 func report(t *testing.T, seed uint64, err error) {
 	t.Helper()
-	t.Errorf("seed=%d: %v\nreplay: go test ./tests/sim -run TestSim -seed=%d -v", seed, err, seed)
+	t.Errorf("seed=%d: %v\nthis seed alone: %s", seed, err, testseed.Command(seed, fmt.Sprintf("^TestSim$/=%d$", seed)))
 }
 
-// TestSim runs the seeds that failed in the past, and then as many others as -seeds specifies.
+// TestSim runs the seeds that failed in the past, and then those from SEED on.
 func TestSim(t *testing.T) {
-	seeds := pastSeeds(t)
-	for i := range shortened(*seedsFlag) {
-		seeds = append(seeds, *firstFlag+i)
-	}
-	if *seedFlag != 0 {
-		seeds = []uint64{*seedFlag}
-	}
+	seeds := append(pastSeeds(t), testseed.Range(t, shortened(200))...)
 	var counts Counts
 	failures := 0
 	for _, seed := range seeds {
@@ -69,9 +59,6 @@ func TestSim(t *testing.T) {
 			if failures == 5 {
 				t.Fatalf("stopping after %d failing seeds", failures)
 			}
-		}
-		if *seedFlag != 0 {
-			t.Logf("trace %x", result.Trace)
 		}
 	}
 	t.Logf("%d seeds: %+v", len(seeds), counts)
@@ -102,7 +89,7 @@ func pastSeeds(t *testing.T) []uint64 {
 // TestPebble runs a few seeds over the real log store instead of a model of one. Both must come to the
 // same, but for what recovery reads.
 func TestPebble(t *testing.T) {
-	for seed := uint64(1); seed <= shortened(20); seed++ {
+	for _, seed := range testseed.Range(t, shortened(20)) {
 		var disks []*pebbleDisk
 		result := runWith(t, seed, func() Result {
 			return runOn(seed, None, func(n *node) disk {
@@ -118,7 +105,7 @@ func TestPebble(t *testing.T) {
 			}
 		}
 		if result.Err != nil {
-			t.Errorf("seed=%d: %v\nreplay: go test ./tests/sim -run TestPebble -v", seed, result.Err)
+			t.Errorf("seed=%d: %v", seed, result.Err)
 		}
 		if model := run(t, seed, None); result.Trace != model.Trace {
 			t.Errorf("seed=%d: trace %x %+v over the real log, %x %+v over its model, want equal",
@@ -129,7 +116,7 @@ func TestPebble(t *testing.T) {
 
 // TestDeterminism: a seed is the whole of a run.
 func TestDeterminism(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
+	for _, seed := range testseed.Range(t, 6) {
 		first, second := run(t, seed, None), run(t, seed, None)
 		if first.Trace != second.Trace || first.Counts != second.Counts {
 			t.Errorf("seed=%d: traces %x %+v and %x %+v, want equal", seed, first.Trace, first.Counts, second.Trace,

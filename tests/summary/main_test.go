@@ -9,7 +9,9 @@ import (
 
 const examples = `package example
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestPasses(t *testing.T) { t.Log("noise") }
 func TestSkips(t *testing.T)  { t.Run("part", func(t *testing.T) { t.Log("noise"); t.Skip("needs root") }) }
@@ -35,6 +37,8 @@ func TestSummaryOfGoTest(t *testing.T) {
 		}
 	}
 	f(examples, "Passes|Skips", true, "SKIPPED: needs root\n    command-line-arguments TestSkips/part\n")
+	f(examples+`func TestMain(*testing.M) { println("SKIPPED: slow") }`, "Passes", true,
+		"SKIPPED: slow\n    command-line-arguments\n")
 	f(examples, "Passes|Fails", false, "got 1, want 2\n--- FAIL: TestFails/part")
 	f(examples, "Passes|Panics", false, "panic: out of range")
 	f(examples+"var _ = missing", "Passes", false, "undefined: missing")

@@ -12,6 +12,9 @@ import (
 
 const modulePrefix = "github.com/raftmetrics/raftmetrics/"
 
+// suiteSkipped begins the line by which TestMain says why it runs no tests, or only some.
+const suiteSkipped = "SKIPPED: "
+
 // event is a line of go test -json.
 type event struct{ Action, Package, Test, Output string }
 
@@ -53,6 +56,9 @@ func (r *report) add(e event) string {
 	switch {
 	case e.Action == "build-output":
 		return e.Output
+	case e.Action == "output" && e.Test == "" && strings.HasPrefix(e.Output, suiteSkipped):
+		reason := strings.TrimSpace(strings.TrimPrefix(e.Output, suiteSkipped))
+		r.skipped[reason] = append(r.skipped[reason], strings.TrimPrefix(e.Package, modulePrefix))
 	case e.Action == "output" && !strings.HasPrefix(e.Output, "=== "):
 		r.pending[e.Package] = append(r.pending[e.Package], e)
 	case e.Action == "pass" && e.Test != "":

@@ -62,8 +62,7 @@ func TestEncode(t *testing.T) {
 }
 
 func TestAnyTextSurvives(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	parts := []string{
 		"+",

@@ -8,6 +8,8 @@ import (
 
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -52,7 +54,7 @@ func TestScan(t *testing.T) {
 
 func TestScanIsExact(t *testing.T) {
 	digits := rapid.StringOfN(rapid.RuneFrom([]rune("0123456789")), 1, 25, -1)
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		text := rapid.SampledFrom([]string{"", "-"}).Draw(rt, "sign") + digits.Draw(rt, "whole")
 		if rapid.Bool().Draw(rt, "fraction") {
 			text += "." + digits.Draw(rt, "digits")
@@ -84,7 +86,7 @@ func TestScanUint(t *testing.T) {
 	} {
 		f(t, text)
 	}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		f(rt, rapid.StringOfN(rapid.RuneFrom([]rune("0123456789")), 0, 24, -1).
 			Draw(rt, "digits")+rapid.StringOfN(rapid.RuneFrom([]rune("/:09 é\x00")), 0, 9, -1).Draw(rt, "behind"))
 	})

@@ -2,7 +2,6 @@ package grafana_test
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -19,8 +18,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var seed = flag.Uint64("seed", testseed.Get(), "seed of the random tests")
 
 const plainPanel = `{"type":"timeseries","title":"Up","targets":[{"expr":"up"}]}`
 
@@ -170,8 +167,7 @@ func TestVariables(t *testing.T) {
 
 // TestMutatedPanelsAreConvertedOrListed gives fields of valid panels other types and values.
 func TestMutatedPanelsAreConvertedOrListed(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	random := rand.New(rand.NewPCG(*seed, 0))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	odd := []any{nil, true, -1, 1e300, "", "/(/", "${", "$v", "\x00", []any{}, []any{nil, 1}, map[string]any{}}
 	var mutate func(v any) any
 	mutate = func(v any) any {

@@ -5,11 +5,13 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestCollisionsAreCounted(t *testing.T) {
 	d := newDecoder(t)
-	for seed := range uint64(300) {
+	for _, seed := range testseed.Range(t, 300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var body strings.Builder
 		sent, kept := map[[2]int]bool{}, map[[2]int]bool{}

@@ -13,6 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const received = metric.Timestamp(1_722_513_600_000_000)
@@ -108,6 +110,7 @@ var corpus = []string{
 const oneLine = `cpu,host=h1,region=r usage_user=12.34,usage_system=3i 1700000000000000000`
 
 func TestCorpusAgrees(t *testing.T) {
+	tier.Slow(t)
 	for _, body := range corpus {
 		for p := Nanoseconds; p <= Hours; p++ {
 			agreeInAllWays(t, t, body, Options{Precision: p, RejectStrings: p == Hours})
@@ -133,7 +136,7 @@ func TestRandomTokensAgree(t *testing.T) {
 		"m", "cpu", ",", " ", "=", "\n", "\r\n", "\\", `"`, "t", "1", "-", ".5", "i", "u", "e3", "12.34", "value",
 		"a=1", ",t=v", ` s="x"`, "#", "1700000000000000000", "\t", "é", "\x00",
 	}
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		body := strings.Join(rapid.SliceOf(rapid.SampledFrom(pieces)).Draw(rt, "pieces"), "")
 		agreeInAllWays(t, rt, body, Options{Precision: Precision(rapid.IntRange(0, 5).Draw(rt, "precision"))})
 	})
@@ -141,7 +144,7 @@ func TestRandomTokensAgree(t *testing.T) {
 
 // TestLinesAgree generates mostly valid lines of a few series, in varying order.
 func TestLinesAgree(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		heads := rapid.SampledFrom([]string{"m", "m,t=v", "m,t=v,u=w", `m\ n,t\==v\,w`})
 		fields := rapid.SampledFrom([]string{"a=1", "b=-2.5", "c=3i", `d="x"`, "value=1e3", "e=t", `f\,g=7`, "a=0.1"})
 		times := rapid.SampledFrom([]string{"", " 5", " -7", " 1700000000000000001"})

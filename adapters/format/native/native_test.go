@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var series, _ = metric.ParseSeriesKey(`m{a="b"}`)
@@ -28,7 +29,7 @@ func read(file []byte) (records []rawdata.Run, err error) {
 
 func TestRoundTripAndDamage(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		times := rapid.Int64Range(int64(metric.TimestampMin), int64(metric.TimestampMax))
 		want := rawdata.Run{Series: series, Times: rapid.SliceOfN(times, 1, 20).Draw(t, "times")}
 		slices.Sort(want.Times)

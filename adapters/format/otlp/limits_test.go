@@ -2,7 +2,6 @@ package otlp_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -17,11 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
-)
-
-var (
-	mutationSeed = flag.Uint64("mutation-seed", 1, "the seed of TestMutatedBodies")
-	mutations    = flag.Int("mutations", 1000, "how many bodies TestMutatedBodies decodes in each encoding")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // nest wraps content in length-delimited fields, the outermost first.
@@ -81,8 +76,8 @@ func TestOversizedBodiesAreRejectedCheaply(t *testing.T) {
 
 // TestMutatedBodies checks that damaged requests cause no panic, and no allocation out of proportion.
 func TestMutatedBodies(t *testing.T) {
-	t.Logf("-mutation-seed %d", *mutationSeed)
-	r := rand.New(rand.NewPCG(*mutationSeed, 0))
+	mutations := testseed.Cases(t, 1000)
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	var data metrics.MetricsData
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal([]byte(exported), &data); err != nil {
 		t.Fatal(err)
@@ -96,7 +91,7 @@ func TestMutatedBodies(t *testing.T) {
 	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
 	for _, valid := range [][]byte{binary, []byte(exported)} {
 		accepted := 0
-		for range *mutations {
+		for range mutations {
 			body := slices.Clone(valid)
 			for range 1 + r.IntN(3) {
 				switch rest := body[r.IntN(len(body)):]; r.IntN(3) {
@@ -116,8 +111,8 @@ func TestMutatedBodies(t *testing.T) {
 				accepted++
 			}
 		}
-		if accepted < *mutations/20 {
-			t.Errorf("only %d of %d bodies reached the translation", accepted, *mutations)
+		if accepted < mutations/20 {
+			t.Errorf("only %d of %d bodies reached the translation", accepted, mutations)
 		}
 	}
 }

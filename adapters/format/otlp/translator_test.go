@@ -24,6 +24,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // recorded holds what a batch records: the bits of each series' value at each microsecond.
@@ -125,7 +126,7 @@ func translate(t *testing.T, batch *appender.Batch, body []byte, given config.OT
 func TestMapsAsPrometheusDoes(t *testing.T) {
 	const messages = 1000
 	compared := 0
-	for seed := range uint64(messages) {
+	for _, seed := range testseed.Range(t, messages) {
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 		settings := g.settings()
 		message := g.message()

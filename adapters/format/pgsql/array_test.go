@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestRandomArrays(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	dice, types := rand.New(rand.NewPCG(*seed, 0)), pgtype.NewMap()
+	dice, types := rand.New(rand.NewPCG(testseed.Get(t), 0)), pgtype.NewMap()
 	parts := []string{"", "a", "é", " ", "\n", ",", `"`, `\`, "{", "}", "NULL", "'"}
 	pick := func() string { return parts[dice.IntN(len(parts))] }
 	for range 2000 {

@@ -1,7 +1,6 @@
 package pgsql
 
 import (
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -10,12 +9,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var seed = flag.Uint64("seed", testseed.Get(), "of the random tests")
-
 // TestRandomTokens joins tokens with random content and expects them back. Of any prefix it expects the complete ones.
 func TestRandomTokens(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	r := rand.New(rand.NewPCG(*seed, 0))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	for range 2000 {
 		var sql strings.Builder

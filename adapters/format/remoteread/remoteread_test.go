@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var (
@@ -174,7 +175,7 @@ func readChunks(body []byte) (results, error) {
 }
 
 func TestBothResponsesHaveEverySample(t *testing.T) {
-	for seed := range uint64(8) {
+	for _, seed := range testseed.Range(t, 8) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var whole, stream bytes.Buffer
 		queries, want := 1+random.IntN(3), results{}

@@ -120,8 +120,7 @@ const aliased = `groups:
 
 // TestRandomEdits edits files that use much of YAML, with strings that need care, and compares with a plain list.
 func TestRandomEdits(t *testing.T) {
-	seed := testseed.Get()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	pieces := []string{
 		"a", "1", "true", "null", " ", "\n", "\t", "\r", "#", ": ", "- ", "<<", "'", `"`, "{{ $value }}", "*e", "é",

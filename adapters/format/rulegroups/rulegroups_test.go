@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/rulefmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestStringsSurviveEncoding matters because an edit of one group encodes all groups of its file again.
@@ -20,7 +21,7 @@ func TestStringsSurviveEncoding(t *testing.T) {
 		"\x00", "null", "~", "<<", "0o7", "1e3", "yes", "---", "|", ">", "*", "&", "2001-01-01",
 		strings.Repeat("word ", 20),
 	}
-	for seed := range uint64(3000) {
+	for _, seed := range testseed.Range(t, 3000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		text := func() string {
 			var s strings.Builder

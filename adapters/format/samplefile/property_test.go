@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestTimesRoundTrip writes a time column in one of many formats. It must be read back, or rejected if its days could
 // be months.
 func TestTimesRoundTrip(t *testing.T) {
 	o := options(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		date := rapid.SampledFrom([]string{
 			"2006-01-02", "2006/01/02", "20060102T", "02.01.2006", "2.1.2006", "02.01.06", "02/01/2006", "1/2/2006",
 			"01-02-2006", "02-01-06", "2 Jan 2006", "January 2, 2006", "02-Jan-06", "Mon, 02 Jan 2006",
@@ -61,7 +63,7 @@ func TestTimesRoundTrip(t *testing.T) {
 // mark could separate either decimals or thousands.
 func TestNumbersRoundTrip(t *testing.T) {
 	o := options(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		marks := rapid.SampledFrom([]string{".,", ",.", ". ", ", ", ",\u00a0", ",\u202f", ".'", "."}).Draw(r, "marks")
 		digits, unit := rapid.IntRange(0, 4).Draw(r, "digits"), rapid.SampledFrom([]string{"", "%", " kWh", " °C"}).
 			Draw(r, "unit")
@@ -100,7 +102,7 @@ func TestNumbersRoundTrip(t *testing.T) {
 // samples are unchanged, or the table is rejected.
 func TestGrowingTables(t *testing.T) {
 	plain := options(t)
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		o := plain
 		o.Metric = rapid.SampledFrom([]string{"", "m"}).Draw(r, "metric")
 		names := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{
@@ -178,7 +180,7 @@ func TestDamagedFilesAreRead(t *testing.T) {
 			`{"metric":{"__name__":"up"},"values":[[1764239400,"1"]],"timestamps":[1764239400000]}]`,
 		"up{a=\"b\"} 1 1764239400000 # {x=\"y\"} 1\nweather,city=Bern temp=3.5,sky=\"cloudy\" 1764239400000000000\n",
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		file := rapid.SampledFrom(files).Draw(r, "file") + rapid.SampledFrom(files).Draw(r, "another")
 		for range rapid.IntRange(1, 8).Draw(r, "damages") {
 			from := rapid.IntRange(0, len(file)).Draw(r, "from")

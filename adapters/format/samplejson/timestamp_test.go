@@ -11,8 +11,7 @@ import (
 
 // TestUnixTimesAreExact spells random microseconds of the years 1990 to 2250 in each unit.
 func TestUnixTimesAreExact(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random, d := rand.New(rand.NewPCG(seed, 0)), newDecoder(t)
 	for range 2000 {
 		want := 631e12 + random.Int64N(8200e12)

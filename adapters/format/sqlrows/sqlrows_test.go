@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/sqlrows"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 type result struct {
@@ -52,7 +53,7 @@ func decode(encoded []byte, pieceBytes int) (*result, error) {
 }
 
 func TestResultsRoundTripInAnyPieces(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		want := &result{rows: make([][]sqlrows.Value, rapid.IntRange(1, 5).Draw(t, "rows"))}
 		for _, name := range rapid.SliceOfN(rapid.String(), 1, 5).Draw(t, "names") {
 			kind := statement.Type(rapid.IntRange(1, int(statement.JSONText)).Draw(t, "type"))

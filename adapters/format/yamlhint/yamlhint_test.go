@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func TestTabsAndFences(t *testing.T) {
@@ -55,7 +56,7 @@ func TestSpacesInTextAreLeftAlone(t *testing.T) {
 // TestAnyReplacedSpaceIsFound replaces one space of a file's structure at a time.
 func TestAnyReplacedSpaceIsFound(t *testing.T) {
 	t.Parallel()
-	const seed = 1
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	text := []rune("a: |\n\nb:\n  - c: 'x' #y\n    d: [1, \"2\" ]\n    e: {f: g} \n")
 	names := map[rune]string{'\u00a0': "no-break", '\u202f': "no-break", '\u3000': "Unicode", '\u200b': "Unicode"}

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func TestAppendPlainMatchesStrconv(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		values := []float64{math.NaN(), math.Inf(1), 0, rapid.Float64().Draw(t, "any")}
 		for n := rapid.Int64().Draw(t, "digits"); n != 0; n /= 7 {
 			for digits := range 6 {

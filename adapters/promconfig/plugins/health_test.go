@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // tracked is trackHealth in virtual time.
@@ -67,7 +69,7 @@ func TestCauseIsReplacedWhenItEnds(t *testing.T) {
 
 // TestOneDeniedInformerAmongOthers retries as client-go does, while another informer keeps succeeding.
 func TestOneDeniedInformerAmongOthers(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range testseed.Range(t, 20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			track(t, func(k *tracked) {
 				random := rand.New(rand.NewPCG(seed, 0))

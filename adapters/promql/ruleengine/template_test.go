@@ -15,6 +15,8 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func twoSeries(context.Context, string, time.Time) (promql.Vector, error) {
@@ -69,7 +71,7 @@ func TestTemplatesExpandAsInPrometheus(t *testing.T) {
 		}
 		return fmt.Sprintf(rapid.SampledFrom(blocks).Draw(r, "block"), draw(r, depth-1), draw(r, depth-1))
 	}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		text := `{{define "t"}}<{{.arg0}}>{{end}}{{define "u"}}{{.}}{{end}}` + draw(r,
 			rapid.IntRange(0, 3).Draw(r, "depth"))
 		const variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}" +
@@ -91,6 +93,7 @@ func TestTemplatesExpandAsInPrometheus(t *testing.T) {
 }
 
 func TestTemplatesAreBounded(t *testing.T) {
+	tier.Slow(t)
 	const large = `{{$x := printf "%999999s" "x"}}`
 	for name, text := range map[string]string{
 		"output":      `{{range 100000}}{{printf "%999999s" "x"}}{{end}}`,

@@ -7,6 +7,8 @@ import (
 	"testing/cryptotest"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // slowSyncTicks is the longest fsync with which a quorum must elect a leader.
@@ -15,10 +17,11 @@ const slowSyncTicks = 5 * electionTicks
 // forSeeds repeats a test with different election timeouts, which raft draws from crypto/rand.
 func forSeeds(t *testing.T, test func(t *testing.T, seed int)) {
 	t.Helper()
-	for seed := range 30 {
+	const variants = 30 // Tests also derive delays from their number, so it stays small.
+	for _, seed := range testseed.Range(t, variants) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			cryptotest.SetGlobalRandom(t, uint64(seed))
-			test(t, seed)
+			cryptotest.SetGlobalRandom(t, seed)
+			test(t, int(seed%variants))
 		})
 	}
 }

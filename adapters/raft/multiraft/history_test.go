@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // commit has the leader commit a command several times.
@@ -108,7 +109,7 @@ func TestSharedHistoryNeedsTheLeadersConfirmation(t *testing.T) {
 }
 
 func TestHistoryIsBoundedAndRoundTrips(t *testing.T) {
-	const seed = 1
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, seed))
 	var v view
 	for range historyPointsMax + 10 {

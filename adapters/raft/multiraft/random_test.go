@@ -1,7 +1,6 @@
 package multiraft
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,26 +12,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-)
-
-var (
-	seedFlag  = flag.Uint64("seed", 0, "run only this seed of the random test")
-	seedsFlag = flag.Int("seeds", 150, "how many seeds of the random test to run")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestRandomFaults runs three cores under crashes that lose unwritten data, slow writes, lost and reordered messages,
 // partitions, checkpoints and leadership transfers. It then checks that every acknowledged command was applied exactly
 // once on every member, and that no read missed a command acknowledged before it began.
 func TestRandomFaults(t *testing.T) {
-	seeds := make([]uint64, 0, *seedsFlag)
-	for s := range uint64(*seedsFlag) {
-		seeds = append(seeds, s+1)
-	}
-	if *seedFlag != 0 {
-		seeds = []uint64{*seedFlag}
-	}
 	stored, completed := 0, 0
-	for _, seed := range seeds {
+	for _, seed := range testseed.Range(t, 150) {
 		ok := t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, seed)
 			s := newStorm(t, seed)
@@ -40,7 +28,7 @@ func TestRandomFaults(t *testing.T) {
 			stored, completed = stored+s.stored, completed+s.completed
 		})
 		if !ok {
-			t.Fatalf("again with: go test ./adapters/raft/multiraft -run TestRandomFaults -seed=%d", seed)
+			t.FailNow()
 		}
 	}
 	t.Logf("%d commands acknowledged, %d reads completed", stored, completed)

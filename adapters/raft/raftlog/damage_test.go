@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // damageImage returns the disk image, after a power loss, of a store with tables, a manifest of several records and a
@@ -132,7 +133,7 @@ func rejected(err error) string {
 // for damage at the very end of the newest log file, the log without its last batch, as after a power loss.
 func TestDamage(t *testing.T) {
 	t.Parallel()
-	const seed = 1
+	seed := testseed.Get(t)
 	rng := rand.New(rand.NewPCG(seed, 2))
 	image, history := damageImage(t, rng)
 	if got := verdict(t, image.CrashClone(vfs.CrashCloneCfg{}), history); got != "whole" {

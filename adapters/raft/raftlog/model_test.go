@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // modelGroup is the simple log of one Raft group: a slice.
@@ -210,7 +211,7 @@ func newFS(t fataler) *vfs.MemFS {
 // TestModel writes, reopens, cuts the power and raises the format level at random, and compares with the model.
 func TestModel(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		fs, level := newFS(rt), cluster.LogBlobs.Level()-1
 		store := openAt(rt, fs, &level)
 		defer func() { _ = store.Close() }() // whichever is open at the end
@@ -248,7 +249,7 @@ func TestModel(t *testing.T) {
 // batches whose Write returned are there, and all or nothing of the last one.
 func TestCrashWhileWriting(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
+	property.Check(t, func(rt *rapid.T) {
 		fs := newFS(rt)
 		cut := &powerCut{FS: fs, mem: fs}
 		cut.in.Store(rapid.Int64Range(1, 90).Draw(rt, "operations"))

@@ -19,11 +19,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestSmallNodeKeepsLogSmall writes half an hour of a small node's load after an import of 200 MB: repeatedly two
 // minutes of entries, then a truncation of all shards, which Pebble flushes.
 func TestSmallNodeKeepsLogSmall(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const groups = 8
 	dir := filepath.Join(t.TempDir(), "log")

@@ -26,6 +26,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 	"github.com/raftmetrics/raftmetrics/tests/support/writesink"
 )
@@ -216,7 +217,7 @@ func TestIdentityOutlastsReloads(t *testing.T) {
 
 func TestKeysAreSplitAsTheyAreParsed(t *testing.T) {
 	text := rapid.StringOfN(rapid.RuneFrom([]rune(`aaZZ_ü,={}"\`)), 1, 3, -1)
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		want := rapid.MapOfN(text, text, 0, 3).Draw(t, "labels")
 		var list []metric.Tag
 		for key, value := range want {

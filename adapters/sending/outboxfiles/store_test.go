@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 const recordCount = 10
@@ -59,7 +60,7 @@ type flushing struct{ outbound.Storage }
 func (flushing) Flush(context.Context, shard.ID) (uint64, error) { return 0, nil }
 
 func TestStoreKeepsWhatIsNeeded(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		files := vfs.NewCrashableMem()
 		s := Open(files, "/outbox", 1, zerolog.Nop())
 		var want [recordCount]bool

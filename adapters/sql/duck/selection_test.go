@@ -1,7 +1,6 @@
 package duck_test
 
 import (
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -17,6 +16,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // week is the start of the samples of weekSource. In it a month ends, and Europe's clocks change.
@@ -135,6 +136,7 @@ func compareWithFullScans(t *testing.T, newSource func() *source, text string) (
 
 // TestStatementsReadWhatTheyNeed bounds the samples that are read. The metric a has 480.
 func TestStatementsReadWhatTheyNeed(t *testing.T) {
+	tier.Slow(t)
 	f := func(most int, text string) {
 		t.Helper()
 		text = strings.ReplaceAll(text, "$t", "TIMESTAMP '2024-11-01 20:00:00'")
@@ -266,8 +268,6 @@ func TestArrivingSamplesRestartNoSearch(t *testing.T) {
 	}
 }
 
-var boundSeeds = flag.Uint64("bound-seeds", 30, "statements of TestSelectionsKeepResults")
-
 func pick(r *rand.Rand, choices ...string) string { return choices[r.IntN(len(choices))] }
 
 func randomComparison(r *rand.Rand) string {
@@ -350,8 +350,9 @@ func randomTable(r *rand.Rand, depth int) string {
 
 // TestSelectionsKeepResults compares random statements with the same over all samples.
 func TestSelectionsKeepResults(t *testing.T) {
-	var narrowed uint64
-	for seed := range *boundSeeds {
+	tier.Slow(t)
+	narrowed, seeds := 0, testseed.Range(t, 30)
+	for _, seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		text := fmt.Sprintf("/* seed %d */ SELECT %s FROM %s x WHERE %s", seed, pick(r, "*", "*", "value", "1"),
 			randomTable(r, 1+r.IntN(3)), pick(r, "true", randomCondition(r, "x")))
@@ -359,7 +360,7 @@ func TestSelectionsKeepResults(t *testing.T) {
 			narrowed++
 		}
 	}
-	if t.Logf("%d of %d statements were narrowed", narrowed, *boundSeeds); narrowed < *boundSeeds/3 {
+	if t.Logf("%d of %d statements were narrowed", narrowed, len(seeds)); narrowed < len(seeds)/3 {
 		t.Error("want at least a third")
 	}
 }

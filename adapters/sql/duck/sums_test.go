@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // expectCSV runs a statement that must have a result without warnings.
@@ -68,6 +69,7 @@ func TestSumsAreExact(t *testing.T) {
 // TestSumsInEveryOperator compares sums of doubles with DuckDB's own sums of the same integers. Its operators call an
 // aggregate function in different ways.
 func TestSumsInEveryOperator(t *testing.T) {
+	tier.Slow(t)
 	s := newSource()
 	for _, k := range []string{"a", "b", "c"} {
 		values := make([]float64, 2500)

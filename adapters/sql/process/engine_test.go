@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -130,6 +131,7 @@ func TestPromQLResultsAreBounded(t *testing.T) {
 
 // TestRunawayStatementsEnd covers statements that would exhaust a machine's memory or run forever.
 func TestRunawayStatementsEnd(t *testing.T) {
+	tier.Slow(t)
 	tool.NeedLinux(t, "the memory limit of a process")
 	for _, text := range []string{
 		"SELECT length(repeat('a', 4000000000))",

@@ -2,20 +2,16 @@ package process_test
 
 import (
 	"fmt"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/tests/support/mutate"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // poolsKeepBuffers is false under the race detector, where sync.Pool drops a quarter of them.
-func poolsKeepBuffers() bool {
-	info, ok := debug.ReadBuildInfo()
-	return !ok || !slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}
+func poolsKeepBuffers() bool { return !tier.HasRaceDetector() }
 
 func TestComputedArgumentsAreBounded(t *testing.T) {
 	f := func(text, want string) {

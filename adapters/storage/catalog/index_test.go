@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var (
@@ -49,7 +50,7 @@ func anySelection(r *rapid.T) metric.Matchers {
 // TestIndexEqualsMatching selects series while the metric changes: with too few series for an index, without an index
 // or with one that lacks newer series or has removed ones, and for a list that is older than the index.
 func TestIndexEqualsMatching(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		c := catalog.New(0)
 		unique := 0
 		type state struct {

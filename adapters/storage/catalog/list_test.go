@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // anySeries draws series that share names, tags and tag sets, with strings that keys must escape.
@@ -37,7 +38,7 @@ var anySeries = rapid.Custom(func(r *rapid.T) metric.Series {
 
 // TestListContainsDefinedSeries reads series in every possible way, also from old lists.
 func TestListContainsDefinedSeries(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		c := catalog.New(0)
 		var want []metric.Series
 		known := map[string]bool{}

@@ -11,12 +11,13 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestRemovedSeries adds and removes series at random, restores the catalog in between, and compares it with a map.
 // Lists that were taken before must not change.
 func TestRemovedSeries(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		type state struct {
 			list catalog.List
 			keys map[catalog.SeriesID]string

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestStableListCopies adds items and slices, and reads all of them, also from old copies of the list.
 func TestStableListCopies(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		type run struct {
 			first uint32
 			items []int

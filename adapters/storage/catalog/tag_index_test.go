@@ -15,7 +15,7 @@ import (
 
 // TestTagIndex compares the index with a linear scan while series are added, and for older lists.
 func TestTagIndex(t *testing.T) {
-	seed := testseed.Get()
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	c, index := catalog.New(0), &catalog.TagIndex{}
 	lists := []catalog.List{}

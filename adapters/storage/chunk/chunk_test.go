@@ -20,10 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-var (
-	seed    = flag.Uint64("seed", testseed.Get(), "seed of the random tests")
-	rewrite = flag.Bool("rewrite", false, "write the golden file again")
-)
+var rewrite = flag.Bool("rewrite", false, "write the golden file again")
 
 const begin, interval = 1_760_000_000_123_000, 15_000_000
 
@@ -103,8 +100,7 @@ func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 
 // TestRoundTrip encodes series whose kind of values changes, and checks that corrupt chunks cause no panic.
 func TestRoundTrip(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	r := rand.New(rand.NewPCG(*seed, 0))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	var e chunk.Encoder
 	for range 2000 {
 		var s chunk.Samples
@@ -171,8 +167,7 @@ func checkGolden(t *testing.T, file string, e *chunk.Encoder, all []chunk.Sample
 // TestWindowsKeepTheirSamples decodes chunks with random windows. Every sample in a window must be returned, and any
 // other returned sample must be correct.
 func TestWindowsKeepTheirSamples(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	r := rand.New(rand.NewPCG(*seed, 1))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	e := chunk.Encoder{Records: true}
 	decoded, all := 0, 0
 	for range 1000 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/tests/support/payloads"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 func points(r *rand.Rand, kind payloads.Kind, count int) (s chunk.Samples) {
@@ -21,8 +22,7 @@ func randomPoints(r *rand.Rand) chunk.Samples {
 // TestRecordsRoundTrip encodes series whose kind changes, and whose payloads were partly deleted or replaced. Corrupt
 // chunks must cause no panic.
 func TestRecordsRoundTrip(t *testing.T) {
-	t.Logf("-seed %d", *seed)
-	r := rand.New(rand.NewPCG(*seed, 2))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	e := chunk.Encoder{Records: true}
 	for range 300 {
 		var s chunk.Samples

@@ -15,23 +15,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestCachedResultsMatchUncached applies the same random operations to stores with and without a cache and compares
 // every result. New, late and duplicate samples, flushes, deletions and compactions must all be reflected in cached
 // data.
 func TestCachedResultsMatchUncached(t *testing.T) {
-	for seed, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
-		dense := seed > 2
-		t.Run(fmt.Sprintf("seed %d, %d KiB, dense %t", seed, kibibytes, dense), func(t *testing.T) {
-			if testing.Short() && seed != 1 {
-				t.Skip("short")
+	first := testseed.Get(t)
+	for i, kibibytes := range []int64{1024, 96, 1024, 1024, 96, 1024} {
+		dense := i > 2
+		t.Run(fmt.Sprintf("history %d, %d KiB, dense %t", i, kibibytes, dense), func(t *testing.T) {
+			if i != 1 {
+				tier.Long(t)
 			}
-			p := newTwins(t, uint64(seed), kibibytes<<10)
+			p := newTwins(t, first+uint64(i), kibibytes<<10)
 			p.dense = dense
 			for range 400 {
 				p.step(t)
-				if seed%3 == 2 { // so that cached chunks serve the queries
+				if i%3 == 2 { // so that cached chunks serve the queries
 					p.stores[0].ForgetRecent()
 				}
 			}

@@ -18,15 +18,16 @@ import (
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestLongSeriesInBothForms writes series of many chunks, with equal timestamps that span chunk boundaries, to a file
 // that holds runs of both forms. Digests and samples must match the memory adapter's, both from the cache and from the
 // file.
 func TestLongSeriesInBothForms(t *testing.T) {
-	long(t)
-	t.Logf("-digest-seed=%d", *digestSeed)
-	r := rand.New(rand.NewPCG(*digestSeed, 2))
+	tier.Long(t)
+	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	round := 0
 	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, func() bool { return round > 8 })})
 	for round = range 28 {
@@ -60,7 +61,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 // TestSeriesLargerThanAPart compacts, replaces and digests a series that is read window by window, between two small
 // ones.
 func TestSeriesLargerThanAPart(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	const half = 1_100_000
 	p := newPair(t)
 	for first := range int64(2) {

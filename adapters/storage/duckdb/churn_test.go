@@ -1,7 +1,6 @@
 package duckdb_test
 
 import (
-	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,9 +16,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
-var churnFlag = flag.Int("churn", 0, "series that TestReplacedSeries and TestChurn replace; 0 skips them")
+// churnSeries is how many series TestReplacedSeries and TestChurn replace.
+const churnSeries = 100_000
 
 // churner writes series to one shard, and drives it as its state machine does.
 type churner struct {
@@ -32,9 +34,7 @@ type churner struct {
 
 func newChurner(t *testing.T) *churner {
 	t.Helper()
-	if *churnFlag == 0 {
-		t.Skip("takes minutes; run it with -churn 1000000")
-	}
+	tier.Long(t)
 	c := &churner{T: t, node: newNode(t, duckdb.Options{MemoryBytesMax: 256 << 20, CacheBytesMax: -1})}
 	c.open()
 	t.Cleanup(func() { c.must(c.node.Stop()) })
@@ -135,9 +135,9 @@ func TestReplacedSeries(t *testing.T) {
 	name, err := metric.New("requests")
 	c.must(err)
 	for round := range 6 {
-		c.write(*churnFlag, 1, time.Unix(1_700_000_000, 0))
+		c.write(testseed.Cases(t, churnSeries), 1, time.Unix(1_700_000_000, 0))
 		c.settle()
-		c.wantSeries(*churnFlag)
+		c.wantSeries(testseed.Cases(t, churnSeries))
 		c.report(fmt.Sprint("round ", round))
 		_, err := c.store.Delete(t.Context(), 0, outbound.Deletion{Metric: name, Range: calendar.AllTime()})
 		c.must(err)
@@ -149,11 +149,11 @@ func TestReplacedSeries(t *testing.T) {
 	c.report("at the end")
 }
 
-// TestChurn simulates 30 days with a tenth of -churn as new series each day, and a retention of 3 days.
+// TestChurn simulates 30 days with a tenth of churnSeries as new series each day, and a retention of 3 days.
 func TestChurn(t *testing.T) {
 	c := newChurner(t)
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	daily := *churnFlag / 10
+	daily := testseed.Cases(t, churnSeries) / 10
 	for day := range 30 {
 		now := start.AddDate(0, 0, day)
 		c.must(c.store.Retain(t.Context(), 0,

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // Each index of writeAndCompact adds compactedPerFlush samples of the metric cpu, which all remain, and as many of the
@@ -85,9 +86,8 @@ func compactedColumns(index uint64) outbound.Columns {
 // TestKilledCompacting repeatedly kills a process that writes, deletes and compacts in one directory, at random
 // moments. Everything it reported as durable must be stored exactly once, with correct rollups.
 func TestKilledCompacting(t *testing.T) {
-	long(t)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	tier.Long(t)
+	seed := testseed.Get(t)
 	rewritten := false
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // allocatedBytes returns the disk space of the files of shard 0.
@@ -43,7 +44,7 @@ func TestRemovalFreesFullDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.expire {
-				long(t)
+				tier.Long(t)
 			}
 			d := &disk{}
 			d.free.Store(c.freeBytes)

@@ -20,6 +20,8 @@ import (
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // compactFully compacts until there is nothing left to do, and returns the number of steps.
@@ -54,7 +56,7 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 // TestCompactionKeepsContent flushes, replaces, deletes and compacts at random, in place and into new files. It
 // compares digests with the memory adapter, and rollups with samples.
 func TestCompactionKeepsContent(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	t.Run("in place", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("rewrite", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
 	t.Run("plain", func(t *testing.T) {
@@ -64,15 +66,14 @@ func TestCompactionKeepsContent(t *testing.T) {
 
 func compactionKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Helper()
-	t.Logf("-digest-seed=%d", *digestSeed)
-	r := rand.New(rand.NewPCG(*digestSeed, 1))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	round := 0
 	if o.Features == nil { // The cluster is upgraded after some flushes.
 		o.Features = states.Gate(cluster.Chunks, func() bool { return round > 15 })
 	}
 	p := newPairOf(t, o)
 	rounds := 60
-	if testing.Short() {
+	if !tier.IsLong() {
 		rounds = 25
 	}
 	for round = range rounds {
@@ -146,7 +147,7 @@ func (p *pair) delete(t *testing.T, r *rand.Rand) {
 // TestCompactionIntoNewFiles repeatedly compacts most of a file, which rewrites it, while queries run. Each query must
 // see everything flushed before it began exactly once, and nothing written after it ended.
 func TestCompactionIntoNewFiles(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	n := newNode(t, duckdb.Options{}.WithRewriteFrom(1))
 	s := start(t, n)
 	open(t, s, 0)
@@ -195,7 +196,7 @@ func TestCompactionIntoNewFiles(t *testing.T) {
 // TestCompactionIsTiered flushes many runs of one size. Each row must be compacted only a few times, and few runs may
 // remain.
 func TestCompactionIsTiered(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	s := start(t, newNode(t, duckdb.Options{}))
 	open(t, s, 0)
 	const flushes, samples = 40, 500
@@ -340,7 +341,7 @@ func TestRetentionDropsWindows(t *testing.T) {
 // TestSpaceIsReclaimed deletes most of a file and compacts while queries run. The file must shrink, and its remaining
 // samples must survive a restart.
 func TestSpaceIsReclaimed(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
@@ -437,7 +438,7 @@ func sizeOfFiles(t *testing.T, n *node) (bytes int64) {
 // TestNewFilesKeepTheOrder compacts a window with many runs into a new file. The rows of another window are copied and
 // must keep their order, since it decides which of several samples with one timestamp is the newest.
 func TestNewFilesKeepTheOrder(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	s := start(t, newNode(t, duckdb.Options{}.WithRewriteFrom(1)))
 	open(t, s, 0)
 	const large, small, flushes = 700_000, 60_000, 14

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/contract"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // node is a data directory with its store. Crash continues with a copy of the files as they are at that moment.
@@ -78,14 +79,6 @@ func (n *node) Crash() error {
 	return errors.Join(copied, n.store.Close())
 }
 
-// long skips a test under -short.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes long: run make test-long")
-	}
-}
-
 // tinyCacheBytes makes the cache evict blocks.
 const tinyCacheBytes = 16 << 10
 
@@ -94,12 +87,12 @@ const tinySealBytes = 2 << 10
 
 var allLevels = flag.Bool("levels", false, "run the contract at every format level")
 
-// TestContract runs the suite at the newest level, with sealed files and a cache that must evict blocks. Without -short
+// TestContract runs the suite at the newest level, with sealed files and a cache that must evict blocks. In .ci/long
 // it also runs with a large cache, with none, and with none on files without chunks.
 func TestContract(t *testing.T) {
 	t.Parallel()
 	runContract(t, "sealing", duckdb.Options{CacheBytesMax: tinyCacheBytes, SealBytes: tinySealBytes})
-	if testing.Short() {
+	if !tier.IsLong() {
 		return
 	}
 	runContract(t, "sealing, cache", duckdb.Options{SealBytes: tinySealBytes})
@@ -112,7 +105,7 @@ func TestContract(t *testing.T) {
 func TestContractAtEachLevel(t *testing.T) {
 	t.Parallel()
 	if !*allLevels {
-		t.Skip("needs -levels: run make test-levels")
+		t.Skip("needs -levels: .ci/run units runs it")
 	}
 	for level := cluster.FormatLevel(1); level <= meta.FormatLevel(); level++ {
 		runContract(t, fmt.Sprint("level ", level), duckdb.Options{CacheBytesMax: tinyCacheBytes, Features: level})

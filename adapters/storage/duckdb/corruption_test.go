@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // fill appends samples with the value index to hosts series of one metric, and makes them durable at index.
@@ -225,9 +226,8 @@ func TestCrashLoopWhileOpening(t *testing.T) {
 // TestDamagedFile flips single bits of a file: either opening or reading it returns Corrupt, or the bit is harmless.
 // The other shard and the instance are never affected.
 func TestDamagedFile(t *testing.T) {
-	long(t)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	tier.Long(t)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)

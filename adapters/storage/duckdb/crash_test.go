@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // Environment variables that make the test binary run as the process to be killed.
@@ -36,6 +37,10 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	}
+	tier.SlowSuite(
+		"TestQueriesOfMemoryDoNotWaitForACommit", "TestContract", "TestGoldenFile",
+		"TestGoldenEndedFile",
+	)
 	goleak.VerifyTestMain(m)
 }
 
@@ -71,8 +76,7 @@ func write(directory string) error {
 // TestKilled kills a writing process at random moments, repeatedly on one directory: what it reported as durable
 // is stored, and any other flush is stored completely or not at all.
 func TestKilled(t *testing.T) {
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 12 {

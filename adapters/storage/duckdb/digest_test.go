@@ -3,7 +3,6 @@ package duckdb_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -14,8 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var digestSeed = flag.Uint64("digest-seed", testseed.Get(), "seed of the digest tests")
 
 // pair has the same shard in both adapters.
 type pair struct {
@@ -114,8 +111,7 @@ func randomColumns(r *rand.Rand, count int) outbound.Columns {
 }
 
 func TestDigestsAreEqualHoweverContentIsStored(t *testing.T) {
-	t.Logf("-digest-seed=%d", *digestSeed)
-	r := rand.New(rand.NewPCG(*digestSeed, 0))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	p := newPair(t)
 	var held []func() []byte // earlier digests, from each adapter
 	for range 40 {

@@ -1,7 +1,6 @@
 package duckdb_test
 
 import (
-	"flag"
 	"fmt"
 	"math"
 	"runtime"
@@ -14,9 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
-
-var benchScale = flag.Int("divisor", 1, "divides the numbers of series in BenchmarkEnded and BenchmarkActive")
 
 // podSeries is the number of series of a pod: 20 metrics, each with 5 values of a tag.
 const podSeries = 100
@@ -147,7 +145,7 @@ func (f *podFleet) count(day int64, tags ...metric.Tag) func() {
 // BenchmarkEnded compares 200,000 active series with and without 10 million ended ones, of 50 days. Use -benchtime 5x.
 func BenchmarkEnded(b *testing.B) {
 	const days = 50
-	pods := 200_000 / podSeries / *benchScale
+	pods := testseed.Cases(b, 200_000) / podSeries
 	for _, first := range []int64{days, 0} {
 		b.Run(fmt.Sprint("ended=", int(days-first)*pods*podSeries), func(b *testing.B) {
 			f := &podFleet{B: b, node: newNode(b, duckdb.Options{})}
@@ -189,7 +187,7 @@ func BenchmarkActive(b *testing.B) {
 	f := &podFleet{B: b, node: newNode(b, duckdb.Options{MemtableBytesMax: math.MaxInt32})}
 	f.open()
 	defer func() { f.must(f.node.Stop()) }()
-	f.add(2_000_000/podSeries / *benchScale, 1)
+	f.add(testseed.Cases(b, 2_000_000)/podSeries, 1)
 	f.measure("start", f.restart)
 	labels := f.list(metric.ListingSpec{Kind: metric.ListTagKeys, Since: benchDay})
 	began := cputime.Used(b)

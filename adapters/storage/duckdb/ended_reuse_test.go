@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // podsAt returns a sample at each of times for count series of m0, whose names begin with prefix.
@@ -214,7 +215,7 @@ func TestEndedSeriesKeepTheTagsThatReject(t *testing.T) {
 
 // TestReuseOfEndedSeriesFollowsTheMemory has 10 MiB of their tags.
 func TestReuseOfEndedSeriesFollowsTheMemory(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	t.Parallel()
 	const pods = 10_000
 	for queryBytes, wantReuse := range map[int64]bool{64 << 20: false, 256 << 20: true} {

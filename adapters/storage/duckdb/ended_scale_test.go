@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // samplesAt returns a sample at each of times for count series of a metric.
@@ -144,9 +145,7 @@ func TestEndedKeysAreMissedOnce(t *testing.T) {
 
 // TestEndedSeriesBeyondOneBatch has more evicted series than a digest or a listing holds in memory.
 func TestEndedSeriesBeyondOneBatch(t *testing.T) {
-	if testing.Short() {
-		t.Skip("writes 70,000 series")
-	}
+	tier.Long(t)
 	p := newPair(t)
 	p.append(samplesAt("late", 67_000, 30))
 	p.append(samplesAt("early", 3000, 10, 30))

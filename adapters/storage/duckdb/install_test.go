@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // move makes a snapshot of a shard of from, and to receives it. to may be nil.
@@ -462,9 +463,8 @@ func installs(directory string) error {
 // TestKilledInstalling kills an installing process at random moments: the last snapshot that it reported as installed
 // is there completely, or a later one.
 func TestKilledInstalling(t *testing.T) {
-	long(t)
-	seed := testseed.Get()
-	t.Logf("seed %d", seed)
+	tier.Long(t)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	n := newNode(t, duckdb.Options{})
 	for range 10 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // pageBytes is the size of a page of 16,384 idempotency keys.
@@ -41,7 +42,7 @@ func turnOver(tb testing.TB, s *duckdb.Store, rounds, perRound, kept int) (pages
 
 // TestPageSpaceIsReused checks that later pages reuse the space of expired ones.
 func TestPageSpaceIsReused(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)

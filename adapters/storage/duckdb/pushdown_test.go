@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // newUncachedPair returns a pair whose files have chunks, and are read for every query.
@@ -64,8 +65,7 @@ func minutely(fromHour, toHour int64, value func() float64) outbound.Columns {
 // TestRollupsMatchSamplesExactly has hours whose rollups PromQL does not use: with two samples in one
 // millisecond, also in different runs or in the memtable, with stale markers, zeros of both signs and deletions.
 func TestRollupsMatchSamplesExactly(t *testing.T) {
-	t.Logf("-digest-seed=%d", *digestSeed)
-	r := rand.New(rand.NewPCG(*digestSeed, 3))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	p := newUncachedPair(t)
 	p.append(minutely(-30, 30, func() float64 { return float64(r.IntN(1000)) }))
 	functions := []rangefunc.Function{

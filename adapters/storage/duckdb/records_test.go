@@ -11,13 +11,13 @@ import (
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/payloads"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestRecordsFromTheirLevel writes payloads, which partly replace each other, before and after a cluster upgrade.
 // Digests and samples must match those of the memory adapter, which has no chunks of records.
 func TestRecordsFromTheirLevel(t *testing.T) {
-	t.Logf("-digest-seed=%d", *digestSeed)
-	r := rand.New(rand.NewPCG(*digestSeed, 3))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	level := cluster.RecordChunks.Level() - 1
 	p := newPairOf(t, duckdb.Options{Features: &level})
 	write := func(minute int64) {

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // The contract checks that repeated queries see every change. These tests check what is reused, and at which cost.
@@ -85,7 +86,7 @@ func (p *pair) shareRead(q rangefunc.Query) float64 {
 
 // TestRefreshesReadLittle runs past midnight, with late samples, flushes, compactions, seals and a moving cut-off.
 func TestRefreshesReadLittle(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	t.Parallel()
 	const first, hours, perHour = monthHours + 18, 10, 10
 	p, value := newMonth(t, duckdb.Options{SealBytes: 64 << 10})
@@ -258,7 +259,7 @@ func TestBackfillBeforeTheRangeChangesNothing(t *testing.T) {
 // TestReuseBesideLateSamples repeats queries while late samples are written, flushed and compacted. Each must count
 // those that were written before it began, and none twice.
 func TestReuseBesideLateSamples(t *testing.T) {
-	long(t)
+	tier.Long(t)
 	t.Parallel()
 	const hours, rounds = 72, 12
 	p := newPair(t)

@@ -1,7 +1,6 @@
 package duckdb_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -16,18 +15,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-)
-
-var (
-	sealSeed  = flag.Uint64("seal-seed", 1, "the first seed of TestSealedEqualsMemory")
-	sealSeeds = flag.Uint64("seal-seeds", 3, "the number of its seeds")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestSealedEqualsMemory changes few series at few timestamps, so that nearly every write meets ties in several sealed
 // files, and compares the shard with one in memory after each step.
 func TestSealedEqualsMemory(t *testing.T) {
 	t.Parallel()
-	for seed := *sealSeed; seed < *sealSeed+*sealSeeds; seed++ {
+	for _, seed := range testseed.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			o := duckdb.Options{SealBytes: 1500, CacheBytesMax: []int64{-1, 1 << 20, 48 << 10}[seed%3]}

@@ -13,12 +13,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestEncodedTableMatchesRaw compares two tables with the same samples, one of which has generations too short to be
 // encoded.
 func TestEncodedTableMatchesRaw(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		plain, encoded := memtable.New(0, 0), memtable.New(0, 0)
 		at := int64(0)
 		for range rapid.IntRange(1, 12).Draw(r, "batches") {

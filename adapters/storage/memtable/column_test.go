@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestReadsSkipByTime appends overtaken, tied and replacing samples one by one. A read of a few timestamps must equal
 // that of a plain list, and look at little of the column.
 func TestReadsSkipByTime(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		const samples, perTimestamp = 6000, 4
 		random := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		firstMark := rapid.IntRange(0, 2*samples).Draw(t, "first mark")

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // event is one sample of a log.
@@ -57,7 +58,7 @@ func sorted(log []event) (points []memtable.Point, effects []memtable.Effect) {
 }
 
 func TestResolveEqualsReplay(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		log := anyEvents.Draw(r, "log")
 		got, effects := memtable.Resolve(sorted(log))
 		if want := replay(log); !slices.Equal(got, want) {
@@ -74,7 +75,7 @@ func TestResolveEqualsReplay(t *testing.T) {
 // TestResolveInParts divides a log at any point, as a flush may: the resolved first part, overlaid with the second,
 // must equal the whole.
 func TestResolveInParts(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		log := anyEvents.Draw(r, "log")
 		stored := []memtable.Point{}
 		for rest := log; len(rest) > 0; {

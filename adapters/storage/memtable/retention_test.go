@@ -12,13 +12,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestRetention sets random cut-offs and compares the result with the greatest of the newest epoch. Sometimes it
 // encodes and decodes the state in between.
 func TestRetention(t *testing.T) {
 	names := []metric.Metric{mustName(t, "cpu"), mustName(t, "cpu_idle"), mustName(t, "mem")}
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		anyTime := rapid.OneOf(rapid.Map(rapid.IntRange(-5, 5), func(i int) metric.Timestamp {
 			return metric.Timestamp(i)
 		}),

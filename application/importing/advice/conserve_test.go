@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // The sources of the rows.
@@ -95,7 +96,7 @@ func carryOutAll(t *rapid.T, s *server, input table, remedies []guess.Remedy, wa
 // longer, shorter or revised at either end, or lack a service.
 func TestLaterExportsConserveTheTotal(t *testing.T) {
 	layouts := [][]string{{"service"}, {"service", "owner"}}
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		bill, gains := drawBill(t, ours), rapid.Bool().Draw(t, "gains a column")
 		earlier := table{columns: layouts[1], lines: between(bill, 5, 24)}
 		later := table{columns: layouts[0]}
@@ -152,7 +153,7 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 
 // TestAlternativesConserveTheTotal follows the advice after an import, beside an overlapping export and another source.
 func TestAlternativesConserveTheTotal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		bill, columns := drawBill(t, ours), []string{"service", "owner"}
 		s := drawServer(t, columns[:1])
 		isAlone := len(s.samples) == 0
@@ -185,7 +186,7 @@ func TestAlternativesConserveTheTotal(t *testing.T) {
 
 // TestEventsConserveTheTotal imports orders, and then an export in which they have another status or a further column.
 func TestEventsConserveTheTotal(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		export := func(status string, columns ...string) (orders table) {
 			for d := range daysMax {
 				cells := map[string]string{"order": strings.Repeat("x", d+1), "status": status, "channel": "web"}

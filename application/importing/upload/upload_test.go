@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 type memorySpool struct{ bytes.Buffer }
@@ -115,7 +116,7 @@ func newRow(tag string, at metric.Timestamp, value float64, id string) row {
 
 // TestAnyLimitsActLikeOneRequest also checks the order of ties, and that an interrupted import can be repeated.
 func TestAnyLimitsActLikeOneRequest(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		mode := rapid.SampledFrom([]merge.Mode{merge.Union, merge.Replace}).Draw(t, "mode")
 		rows := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) row {
 			r := newRow(rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "tag"),

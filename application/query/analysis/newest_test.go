@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // history serves listings and aggregations of the metric m naively.
@@ -70,7 +71,7 @@ func (h *history) newest(t *testing.T, req outbound.NewestRequest) outbound.Newe
 }
 
 func TestNewestSamplesAreFound(t *testing.T) {
-	for seed := range uint64(500) {
+	for _, seed := range testseed.Range(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		anyTime := func() int64 { return (r.Int64N(200) - 150) * stepMin << (4 * r.IntN(4)) }
 		h := &history{times: map[string][]int64{}}

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 var errDown = errors.New("down")
@@ -98,7 +99,7 @@ func place(order rawdata.Order, key string, at int64) string {
 // TestPagesHaveEachSampleOnce also checks their order, their memory, and that no instant of a series is divided.
 func TestPagesHaveEachSampleOnce(t *testing.T) {
 	name, _ := metric.New("m")
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		s := &store{Store: memory.New(memory.Options{}), r: r, remote: rapid.Bool().Draw(r, "remote")}
 		want, got := s.fill(t.Context()), map[string][]int64{}
 		order := rawdata.Order(rapid.IntRange(0, int(rawdata.ByMicrosecond)).Draw(r, "order"))

@@ -21,13 +21,14 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestQueriesDoNotNotice compares random queries across a random boundary with those of one undivided store. The
 // shard may have dropped fewer days than the gateway knows of, or more.
 func TestQueriesDoNotNotice(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(r *rapid.T) {
+	property.Check(t, func(r *rapid.T) {
 		samples := rapid.SliceOfN(anySample, 0, 120).Draw(r, "samples")
 		dropped := archive.Day(rapid.Int32Range(0, days).Draw(r, "dropped"))
 		w := newWorld(t.Context(), samples, dropped, rapid.IntRange(1, 4).Draw(r, "nodes"))

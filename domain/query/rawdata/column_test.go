@@ -7,11 +7,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestColumnFindsTimes compares the search with a scan of all samples, for regular and irregular times.
 func TestColumnFindsTimes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		times := rapid.SliceOfN(rapid.Int64Range(-50, 50), 0, 30).Draw(t, "times")
 		if rapid.Bool().Draw(t, "regular") {
 			first, step := rapid.Int64Range(-50, 50).Draw(t, "first"), rapid.Int64Range(0, 7).Draw(t, "step")

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 type storedValue struct {
@@ -96,7 +97,7 @@ func (s *storedSeries) fillMillisecond(t *rapid.T, start metric.Timestamp) (want
 
 func TestRecordsAreReadAsWritten(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		var s storedSeries
 		early := append(s.fillMillisecond(t, -1000), s.fillMillisecond(t, 0)...)
 		late := s.fillMillisecond(t, 1000)

@@ -17,7 +17,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/pgserver"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
+
+const rounds = 9 // runs of each statement, of which the median counts
 
 const (
 	hosts    = 100
@@ -25,11 +28,7 @@ const (
 	interval = 10 * time.Second
 )
 
-var (
-	end    = time.Now().UTC().Truncate(interval)
-	rounds = flag.Int("rounds", 9, "runs of each statement, of which the median counts")
-	seed   = flag.Uint64("seed", 1, "seed of the values, hosts and ranges")
-)
+var end = time.Now().UTC().Truncate(interval)
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -88,12 +87,12 @@ func BenchmarkStatements(b *testing.B) {
 	t := start(b)
 	t.load()
 	for b.Loop() {
-		fmt.Printf("\n-seed %d\n\n| statement | RaftMetrics, ms | PostgreSQL, ms | ratio |\n|---|---|---|---|\n", *seed)
+		fmt.Print("\n| statement | RaftMetrics, ms | PostgreSQL, ms | ratio |\n|---|---|---|---|\n")
 		b.ReportMetric(median(t.compare(devops)), "median/postgres")
 		b.ReportMetric(slices.Max(t.compare(large)), "worst-large/postgres")
 		t.compare(others)
 		var sql, native []float64
-		for range *rounds {
+		for range testseed.Cases(t, rounds) {
 			sql = append(sql, t.ours.cost(func() { t.send(http.MethodPost, "/sql", large[0].sql) }))
 			native = append(native, t.ours.cost(func() { t.send(http.MethodGet, byRegion, "") }))
 		}
@@ -118,7 +117,7 @@ func start(b *testing.B) *trial {
 		return system{Conn: conn, pid: pid}
 	}
 	return &trial{
-		B: b, random: rand.New(rand.NewPCG(*seed, 0)), http: p.NewClient(1).WithTimeout(10 * time.Minute),
+		B: b, random: rand.New(rand.NewPCG(testseed.Get(b), 0)), http: p.NewClient(1).WithTimeout(10 * time.Minute),
 		ours:   connect("postgres://bench:"+node.Token+"@"+p.PostgresAddress(), p.PID()),
 		theirs: connect(peer.URL, peer.PID),
 	}
@@ -158,7 +157,7 @@ func (t *trial) load() {
 func (t *trial) compare(statements []statement) (ratios []float64) {
 	for _, s := range statements {
 		var ours, theirs []float64
-		for range *rounds {
+		for range testseed.Cases(t, rounds) {
 			sql := s.text(t.random)
 			got, ourCost := t.ours.query(t.B, sql)
 			want, theirCost := t.theirs.query(t.B, sql)

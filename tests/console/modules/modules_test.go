@@ -7,13 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// TestModules runs each *.test.mjs. The environment variable SEED repeats their random input.
+// TestModules runs each *.test.mjs.
 func TestModules(t *testing.T) {
 	node := tool.Find(t, "node", "nodejs")
 	// The test cache knows only the directories and variables that this process reads. Of a directory it keeps the
@@ -22,7 +24,7 @@ func TestModules(t *testing.T) {
 	if err := filepath.WalkDir("../../../adapters/httpapi/console/static", visit); err != nil {
 		t.Fatal(err)
 	}
-	seed := os.Getenv("SEED")
+	seed := strconv.FormatUint(testseed.Get(t), 10)
 	for _, file := range list(t, "*.test.mjs") {
 		t.Run(file, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -5,7 +5,6 @@ package links
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -15,13 +14,15 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const waitMax = 60 * time.Second // generous, because machines are busy
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(nodetest.Run(m))
+	if tier.SlowSuite() {
+		os.Exit(nodetest.Run(m))
+	}
 }
 
 // prepare returns a stopped fleet.

@@ -5,17 +5,13 @@ package mutate
 import (
 	"bytes"
 	"encoding/binary"
-	"flag"
 	"math/rand/v2"
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
 	"testing"
-)
 
-var (
-	mutations = flag.Int("mutations", 200, "mutated inputs for each decoder")
-	seed      = flag.Uint64("mutation-seed", 1, "seed of the mutations")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // baseBytes is what a decoder may allocate for any input.
@@ -34,21 +30,20 @@ func Allocated(f func()) int {
 // Run fails if decode panics on a mutation of a valid input, or allocates more than 4 MiB plus factor times its size.
 func Run(t *testing.T, factor int, decode func([]byte), valid ...[]byte) {
 	t.Helper()
-	random := rand.New(rand.NewPCG(*seed, 0))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	var input []byte
 	defer func() {
 		if cause := recover(); cause != nil {
-			t.Errorf("-mutation-seed %d: %.500q: %v\n%s", *seed, input, cause, debug.Stack())
+			t.Errorf("%.500q: %v\n%s", input, cause, debug.Stack())
 		}
 	}()
-	for range *mutations {
+	for range testseed.Cases(t, 200) {
 		input = slices.Clone(valid[random.IntN(len(valid))])
 		for range 1 + random.IntN(3) {
 			input = change(random, input)
 		}
 		if got, limit := Allocated(func() { decode(input) }), baseBytes+factor*len(input); got > limit {
-			t.Fatalf("-mutation-seed %d: %d bytes allocate %d, want at most %d: %.500q",
-				*seed, len(input), got, limit, input)
+			t.Fatalf("%d bytes allocate %d, want at most %d: %.500q", len(input), got, limit, input)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func is(v cache.Version) func(cache.Version) cache.Validity {
@@ -38,7 +39,7 @@ func blockOf(v cache.Version, value float64, n int, ids ...catalog.SeriesID) *ca
 // TestGetReturnsLastPut draws random puts and gets, and compares each result with the last put. The limit is low enough
 // for evictions.
 func TestGetReturnsLastPut(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		limit := rapid.Int64Range(0, 40_000).Draw(t, "limit")
 		c := cache.New(limit)
 		type place struct {

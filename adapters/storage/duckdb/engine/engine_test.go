@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -166,6 +167,7 @@ func TestAppend(t *testing.T) {
 
 // TestStatementsAreCached runs more statements than a connection caches, twice, and one with wrong arguments.
 func TestStatementsAreCached(t *testing.T) {
+	tier.Slow(t)
 	c, _ := open(t)
 	for i := range 200 {
 		got := int64(-1)

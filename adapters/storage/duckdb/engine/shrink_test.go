@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/malloc"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestShrinkFreesWhatStatementsLeaveBehind(t *testing.T) {
+	tier.Slow(t)
 	runtime.LockOSThread() // glibc has a cache for each thread
 	defer runtime.UnlockOSThread()
 	c, instance := connect(t, t.TempDir())

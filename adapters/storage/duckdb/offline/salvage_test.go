@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -88,6 +89,7 @@ func damaged(t *testing.T, path, table, column string) string {
 }
 
 func TestSalvageOmitsOnlyDamagedBlocks(t *testing.T) {
+	tier.Slow(t)
 	whole, files := history(t), open(t)
 	f := func(table, column string, lostMax int64, logUnusable bool) {
 		t.Run(table, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package plan_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -11,11 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-)
-
-var (
-	seedFlag  = flag.Uint64("seed", 1, "the first seed of TestThreeYears")
-	seedsFlag = flag.Uint64("seeds", 3, "its number of seeds")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const years = 3 * 365 // days
@@ -134,7 +129,7 @@ func (w *workload) disturb(random *rand.Rand) {
 // TestThreeYears takes the planner through mixed retentions, deletions, late samples, churn and full disks.
 func TestThreeYears(t *testing.T) {
 	t.Parallel()
-	for seed := *seedFlag; seed < *seedFlag+*seedsFlag; seed++ {
+	for _, seed := range testseed.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 func scanQuery(t interface{ Fatal(args ...any) }, spec aggregate.QuerySpec) (aggregate.Query, metric.Series) {
@@ -53,7 +54,7 @@ func TestScanStops(t *testing.T) {
 // TestScanOverlays merges stored samples with memtable samples in every possible interleaving, and compares the result
 // with a single list of all samples. The requested details depend on the order.
 func TestScanOverlays(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		q, series := scanQuery(t, aggregate.QuerySpec{Detail: aggregate.DetailEnds | aggregate.DetailSteps})
 		points := func(label string) []memtable.Point {
 			drawn := rapid.SliceOfN(rapid.Int64Range(0, 20), 0, 12).Draw(t, label)

@@ -8,11 +8,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestCutTakesEveryInstantOnce cuts random spans: every instant must be in exactly one part.
 func TestCutTakesEveryInstantOnce(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		const width = 7
 		first := rapid.Int64Range(-30, 30).Draw(t, "first")
 		last := rapid.Int64Range(first, 40).Draw(t, "last")

@@ -10,12 +10,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
 // TestSorterIsAStableSort has chunks in any order, narrowed to a span, whose values are their places in the log.
 func TestSorterIsAStableSort(t *testing.T) {
 	var sorter Sorter
-	rapid.Check(t, func(t *rapid.T) {
+	property.Check(t, func(t *rapid.T) {
 		in := metric.Interval{From: rapid.Int64Range(0, 20).Draw(t, "from"), To: 50}
 		var chunks []Chunk
 		var want, got []memtable.Point

@@ -94,14 +94,6 @@ func build() (folder string, err error) {
 	return folder, os.Link(server, filepath.Join(folder, "raftmetrics"))
 }
 
-// Long skips a test under -short.
-func Long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes long: run make test-long")
-	}
-}
-
 func failed(err error) int {
 	_, _ = fmt.Fprintln(os.Stderr, err)
 	return 1

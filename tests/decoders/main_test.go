@@ -1,0 +1,13 @@
+package decoders
+
+import (
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
+)
+
+func TestMain(m *testing.M) {
+	if tier.SlowSuite() {
+		m.Run()
+	}
+}
