@@ -20,7 +20,8 @@ type oldStore struct {
 	old, ours        *node.Client
 }
 
-// TestOtherStores follows docs/migration-other.md for agents that have begun to write to both servers.
+// TestOtherStores follows docs/migration-other.md for agents that have begun to write to both servers. It also
+// compares the responses to common senders with InfluxDB's.
 func TestOtherStores(t *testing.T) {
 	tier.Long(t)
 	t.Run("InfluxDB", func(t *testing.T) {
@@ -39,6 +40,7 @@ func TestOtherStores(t *testing.T) {
 			printed: "policy yearly needs … 1 of 1 metrics agree all totals agree",
 		}})
 	})
+	t.Run("Senders", func(t *testing.T) { compareSendersWithInfluxDB(t) })
 	t.Run("VictoriaMetrics", func(t *testing.T) {
 		s := newOldStore(t, "VictoriaMetrics")
 		s.spawn(tool.Find(t, "victoria-metrics", "victoria-metrics"),

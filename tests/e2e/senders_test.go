@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -147,8 +148,12 @@ func ioBroker2(write senderRequest) []senderRequest {
 func (r senderRequest) send(t *testing.T, c *node.Client, measurement string) {
 	t.Helper()
 	now := time.Now()
-	body := strings.NewReplacer("{m}", measurement, "{s}", fmt.Sprint(now.Unix()), "{ms}", fmt.Sprint(now.UnixMilli()),
-		"{ns}", fmt.Sprint(now.UnixNano())).Replace(r.body)
+	body := strings.NewReplacer(
+		"{m}", measurement,
+		"{s}", strconv.FormatInt(now.Unix(), 10),
+		"{ms}", strconv.FormatInt(now.UnixMilli(), 10),
+		"{ns}", strconv.FormatInt(now.UnixNano(), 10),
+	).Replace(r.body)
 	method, target, _ := strings.Cut(r.line, " ")
 	response := do(t, c, r.status, method, target, body, "Authorization", r.authorization)
 	if got := cmp.Or(response.Body, response.Header.Get("X-Influxdb-Version")); !strings.Contains(got, r.has) {
