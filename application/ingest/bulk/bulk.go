@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -38,8 +37,8 @@ var ErrOverloaded = fault.New(fault.Exhausted, "writes_in_flight",
 	"large writes arrive faster than the cluster stores them; try again, with fewer at a time").
 	WithRetryAfter(time.Second)
 
-// Queue passes large writes on in their order, while the samples under way are fewer than its window. Small writes
-// never wait. It is safe for concurrent use.
+// Queue passes large writes on in the order of its backlog, while the samples under way are fewer than its window.
+// Small writes never wait. It is safe for concurrent use.
 type Queue struct {
 	next  inbound.Recorder
 	clock outbound.Clock
@@ -51,7 +50,7 @@ type Queue struct {
 		lastEnd   time.Duration // of a write; monotonic
 		underWay  int           // samples
 		finished  int           // samples, in total
-		waiting   []*write
+		waiting   backlog
 	}
 }
 
@@ -60,6 +59,7 @@ var _ inbound.Recorder = (*Queue)(nil)
 // write is a large write. The queue's lock guards it.
 type write struct {
 	samples        int
+	arrived        time.Duration // monotonic
 	admitted       chan struct{}
 	began          time.Duration // monotonic, when it was admitted
 	finishedBefore int           // the queue's total at that time
@@ -86,8 +86,35 @@ func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (_ inboun
 	if wasWaiting := q.withdraw(w); wasWaiting {
 		return inbound.RecordReply{}, cmp.Or[error](outbound.WaitError(ctx, ErrOverloaded), ErrOverloaded)
 	}
-	defer func() { q.finish(w, err) }()
-	return q.next.Record(ctx, req)
+	defer func() { q.finish(ctx, w, err) }()
+	underWay, cancel := outlastClient(ctx)
+	defer cancel()
+	return q.next.Record(underWay, req)
+}
+
+// outlastClient returns a context that ends with ctx, except if the client leaves from now on. Canceling a write would
+// free its part of the window, but not take its bytes off the links.
+func outlastClient(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Err() != nil {
+		return ctx, func() {}
+	}
+	var detached context.Context
+	var cancel context.CancelFunc
+	if deadline, ok := ctx.Deadline(); ok {
+		detached, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	} else {
+		detached, cancel = context.WithCancel(context.WithoutCancel(ctx))
+	}
+	stop := context.AfterFunc(ctx, func() {
+		// A server that stops gives a cause. A closed connection and a deadline have none of their own.
+		if !errors.Is(context.Cause(ctx), ctx.Err()) {
+			cancel()
+		}
+	})
+	return detached, func() {
+		stop()
+		cancel()
+	}
 }
 
 func (q *Queue) add(samples int) *write {
@@ -97,8 +124,8 @@ func (q *Queue) add(samples int) *write {
 		q.mu.window = initialWindow
 		q.mu.congested = false
 	}
-	w := &write{samples: samples, admitted: make(chan struct{})}
-	q.mu.waiting = append(q.mu.waiting, w)
+	w := &write{samples: samples, arrived: q.clock.Monotonic(), admitted: make(chan struct{})}
+	q.mu.waiting.add(w)
 	q.admitUpTo(q.mu.window)
 	return w
 }
@@ -107,31 +134,34 @@ func (q *Queue) add(samples int) *write {
 func (q *Queue) withdraw(w *write) (wasWaiting bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := slices.Index(q.mu.waiting, w)
-	if i >= 0 {
-		q.mu.waiting = slices.Delete(q.mu.waiting, i, i+1)
+	wasWaiting = q.mu.waiting.remove(w)
+	if wasWaiting {
+		q.mu.waiting.noteOverload(q.clock.Monotonic())
 	}
-	return i >= 0
+	return wasWaiting
 }
 
 // admitUpTo admits writes while fewer samples are under way. The caller holds the lock.
 func (q *Queue) admitUpTo(samples int) {
-	for len(q.mu.waiting) > 0 && q.mu.underWay < samples {
-		w := q.mu.waiting[0]
-		q.mu.waiting = slices.Delete(q.mu.waiting, 0, 1)
+	now := q.clock.Monotonic()
+	for !q.mu.waiting.isEmpty() && q.mu.underWay < samples {
+		w := q.mu.waiting.takeNext(now)
 		q.mu.underWay += w.samples
-		w.began = q.clock.Monotonic()
+		w.began = now
 		w.finishedBefore = q.mu.finished
 		close(w.admitted)
 	}
 }
 
-// finish adapts the window to the throughput during a write, and admits the next ones.
-func (q *Queue) finish(w *write, err error) {
+// finish adapts the window to the throughput during a write, and admits the next ones. ctx is the client's.
+func (q *Queue) finish(ctx context.Context, w *write, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.underWay -= w.samples
 	q.mu.lastEnd = q.clock.Monotonic()
+	if ctx.Err() != nil && !q.mu.waiting.isEmpty() {
+		q.mu.waiting.noteOverload(q.mu.lastEnd)
+	}
 	stored := err == nil
 	if stored {
 		q.mu.finished += w.samples
@@ -140,7 +170,7 @@ func (q *Queue) finish(w *write, err error) {
 	perSecond := float64(q.mu.finished-w.finishedBefore) / latency.Seconds()
 	samplesIn := func(d time.Duration) int { return max(int(perSecond*d.Seconds()), windowMin) }
 	switch {
-	case errors.Is(err, outbound.ErrNotProposed):
+	case lacksLeader(err):
 		// A shard has no leader, which is no overload. The others must learn that, or may not need the shard.
 		q.admitUpTo(math.MaxInt)
 	case latency >= congestedLatency:
@@ -152,4 +182,10 @@ func (q *Queue) finish(w *write, err error) {
 		q.mu.window = max(q.mu.window, samplesIn(congestedLatency))
 	}
 	q.admitUpTo(q.mu.window)
+}
+
+// lacksLeader reports whether a write failed for lack of a leader. It ignores the causes of the error, since a write
+// that timed out before a proposal has outbound.ErrNotProposed among them.
+func lacksLeader(err error) bool {
+	return err != nil && fault.From(err).Code() == outbound.ErrNotProposed.Code()
 }

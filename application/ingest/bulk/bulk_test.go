@@ -21,7 +21,7 @@ var (
 	small = inbound.RecordRequest{Observations: large.Observations[:500]}
 )
 
-// link stores writes in their order at a fixed rate, in virtual time.
+// link stores writes in their order at a fixed rate, in virtual time. A canceled write still occupies it.
 type link struct {
 	samplesPerSecond int
 	roundTrips       time.Duration
@@ -32,13 +32,17 @@ type link struct {
 	free time.Time
 }
 
-func (l *link) Record(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
+func (l *link) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	l.mu.Lock()
 	transfer := time.Duration(len(req.Observations)) * time.Second / time.Duration(l.samplesPerSecond)
 	wait := max(time.Until(l.free), 0) + transfer
 	l.free = time.Now().Add(wait)
 	l.mu.Unlock()
-	time.Sleep(wait + l.roundTrips)
+	select {
+	case <-time.After(wait + l.roundTrips):
+	case <-ctx.Done():
+		return inbound.RecordReply{}, ctx.Err()
+	}
 	l.stored.Add(int64(len(req.Observations)))
 	return inbound.RecordReply{}, l.failure
 }
