@@ -44,7 +44,7 @@ func (r *Recruiter) FindOutsiders() string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "configured hosts are not in this cluster, so queries here lack the samples that they store: " +
-		strings.Join(found, "; ") + "; delete no data, but follow " + mergeGuide +
-		", or correct CONTROL_HOSTS and WORKER_HOSTS"
+	return "configured hosts are not in this cluster: " + strings.Join(found, "; ") +
+		"; if they are meant to be members, queries here lack their samples, so delete no data and follow " +
+		mergeGuide + "; otherwise remove them from CONTROL_HOSTS and WORKER_HOSTS, and restart this node"
 }
