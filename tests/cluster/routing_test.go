@@ -24,24 +24,43 @@ const (
 	// An incident begins every incidentEvery, and lasts longer than any failover.
 	incidentEvery, incidentLasts = 4 * time.Second, 40 * time.Second
 	faultEvery, faultLasts       = 20 * time.Second, 8 * time.Second
+	// slowLasts is how long the inhibited alert of an incident fires.
+	slowLasts = incidentLasts - 6*time.Second
 	// recordWindow is how long before a fault a delivery may have gone unrecorded.
 	recordWindow = time.Second
 )
 
-// Each incident is 50 alerts Down from two rule groups. They inhibit the alert Slow of a third group, which begins at
-// the same time.
-const (
-	incidentRules = `groups:
-- {name: east, interval: 2s, rules: [{alert: Down, expr: '(time() - last_over_time(east[1d])) >= 0 < %[1]v'}]}
-- {name: west, interval: 2s, rules: [{alert: Down, expr: '(time() - last_over_time(west[1d])) >= 0 < %[1]v'}]}
-- {name: slow, interval: 2s, rules: [{alert: Slow, expr: '(time() - last_over_time(slow[1d])) >= 0 < %[1]v - 6'}]}
-`
-	incidentRoutes = `
+const incidentRoutes = `
 route: {receiver: hook, group_by: [alertname, incident], group_wait: 5s, group_interval: 5s, repeat_interval: 4h}
 inhibit_rules: [{source_matchers: [alertname=Down], target_matchers: [alertname=Slow], equal: [incident]}]
 receivers: [{name: hook, webhook_configs: [{url: '%s'}]}]
 `
-)
+
+// incidentRules returns a rule file in which each incident is 50 alerts Down from two rule groups. They inhibit the
+// alert Slow of a third group, which begins at the same time and ends earlier.
+//
+// The rules read only the clock. Rules on pushed series take a failover of over five seconds for an outage, and prolong
+// the alerts that began in it (hold.LateFiring), so that Slow would outlast Down.
+func incidentRules(first time.Time, incidents int) string {
+	const concurrent = int(incidentLasts / incidentEvery)
+	var hosts [2][]string
+	for host := range incidentHosts {
+		hosts[host%2] = append(hosts[host%2], fmt.Sprintf(`label_replace(vector(1), "host", "%d", "", "")`, host))
+	}
+	var east, west, slow strings.Builder
+	for i := range concurrent { // Rule i has the incidents i, i + concurrent, and so on.
+		elapsed := fmt.Sprintf("vector(time() - %d)", first.Add(time.Duration(i)*incidentEvery).Unix())
+		incident := fmt.Sprintf(`count_values("incident", floor(%s / %v) * %d + %d >= 0 < %d)`,
+			elapsed, incidentLasts.Seconds(), concurrent, i, incidents)
+		const down = "  - {alert: Down, expr: '(%s) * on() group_left(incident) %s'}\n"
+		fmt.Fprintf(&east, down, strings.Join(hosts[0], " or "), incident)
+		fmt.Fprintf(&west, down, strings.Join(hosts[1], " or "), incident)
+		fmt.Fprintf(&slow, "  - {alert: Slow, expr: '%s and on() %s %% %v < %v'}\n",
+			incident, elapsed, incidentLasts.Seconds(), slowLasts.Seconds())
+	}
+	const group = "- name: %s\n  interval: 2s\n  rules:\n%s"
+	return fmt.Sprintf("groups:\n"+group+group+group, "east", &east, "west", &west, "slow", &slow)
+}
 
 // routedMessage is a request of Alertmanager's webhook integration.
 type routedMessage struct {
@@ -194,16 +213,7 @@ func TestRoutingUnderFaults(t *testing.T) {
 	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	first := time.Now().Add(10 * time.Second).Truncate(time.Second)
-	var lines strings.Builder
-	for i := range incidents {
-		begins := first.Add(time.Duration(i) * incidentEvery).Unix()
-		fmt.Fprintf(&lines, "slow,incident=%d value=%d\n", i, begins)
-		for host := range incidentHosts {
-			fmt.Fprintf(&lines, "%s,incident=%d,host=%d value=%d\n", []string{"east", "west"}[host%2], i, host, begins)
-		}
-	}
-	f.post(f.Nodes[0], "/write", lines.String())
-	f.setRules(fmt.Sprintf(incidentRules, incidentLasts.Seconds()))
+	f.setRules(incidentRules(first, incidents))
 	f.awaitMessages(1)
 
 	var faults []injectedFault
