@@ -27,7 +27,7 @@ func TestCatchUp(t *testing.T) {
 			late, next := f.Node("w1"), f.Node("w2")
 			_, err := late.Stop(t.Context())
 			must(t, err)
-			wait(t, 3*time.Second) // The leaders no longer count it as active.
+			awaitInactive(t, f, late)
 			lengthenLogs(t, next.Client)
 			for _, n := range f.Others(late) {
 				const flushes = `raftmetrics_storage_flushes_total{result="ok"}`

@@ -59,8 +59,8 @@ func TestDamage(t *testing.T) {
 			f := form(t, 2, "STORAGE=duckdb")
 			l := load(t, f)
 			flush(t, f)
-			wait(t, time.Second) // entries beyond the flush
 			n := f.Node(c.node)
+			awaitNewEntries(t, n) // beyond the flush
 			n.Kill()
 			c.damage(t, n, random)
 			began := time.Now()
@@ -170,7 +170,7 @@ func setBack(t *testing.T, n *fleet.Node, _ *rand.Rand) {
 		t.Fatalf("copy the data directory: %v %s", err, out)
 	}
 	must(t, n.Restart(t.Context()))
-	wait(t, 2*time.Second) // acknowledged entries that the copy lacks
+	awaitNewEntries(t, n) // which the copy lacks
 	n.Kill()
 	must(t, n.Wipe())
 	must(t, os.Rename(older, n.Dir))

@@ -198,7 +198,7 @@ func TestRulesAfterAnOutage(t *testing.T) {
 	for _, n := range w.Nodes[1:] {
 		n.Kill()
 	}
-	wait(t, time.Second)
+	awaitNoShardServes(t, w.Nodes[0]) // Until then, it may still send what it had evaluated.
 	before := am.requests.Load()
 	wait(t, outage)
 	if sent := am.requests.Load() - before; sent > 0 {

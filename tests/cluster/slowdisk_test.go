@@ -89,7 +89,7 @@ func (m *monitored) failDisk(victim *fleet.Node, delay time.Duration, writers *f
 func (m *monitored) slowAllDisks(writers *fleet.Load) {
 	t := m.t
 	t.Helper()
-	wait(t, 15*time.Second) // for the leaders to be balanced
+	awaitPreferredLeaders(t, m.Fleet)
 	before := m.elections()
 	began := time.Now()
 	for _, delay := range []time.Duration{300 * time.Millisecond, 0} {

@@ -14,6 +14,7 @@ type View struct {
 	Epoch     uint64 `json:"epoch"`
 	Nodes     []struct {
 		ID, Role, Address, State string
+		LastHeardMillis          int64 `json:"last_heard_ms"` // 0 if unknown
 	} `json:"nodes"`
 	Meta struct {
 		Leader  string        `json:"leader"`
