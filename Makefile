@@ -83,9 +83,10 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 
 TEST = tests/go-test.sh
 # Many packages wait more than they compute, so several run at once, and the slowest starts first.
+PACKAGES ?= ./tests/cluster ./...
 .PHONY: test
-test: ## run the quick tests, including one for each guarantee, and name those that are skipped
-	@$(TEST) -short -p 5 -parallel 4 -timeout 30m ./tests/cluster ./...
+test: ## run the quick tests, including one for each guarantee, and name those that are skipped; PACKAGES=./domain/... selects some
+	@$(TEST) -short -p 5 -parallel 4 -timeout 30m $(PACKAGES)
 
 .PHONY: test-compose
 test-compose: build ## start the three containers once, with bin/raftmetrics in the image (needs Debian 12)
