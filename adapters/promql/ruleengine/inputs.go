@@ -37,9 +37,21 @@ func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
 	isMonotonic := promql.IsMonotonic(expression)
 	for i := range inputs {
 		inputs[i].Monotonic = isMonotonic
+		inputs[i].Exceeds = exceeds(expression)
 		inputs[i].DetectsAbsence = inputs[i].InAbsent || checksAge
 	}
 	return inputs
+}
+
+// exceeds reports whether an expression selects the values above a threshold.
+func exceeds(expression parser.Expr) bool {
+	switch e := expression.(type) {
+	case *parser.ParenExpr:
+		return exceeds(e.Expr)
+	case *parser.BinaryExpr:
+		return (e.Op == parser.GTR || e.Op == parser.GTE) && e.RHS.Type() == parser.ValueTypeScalar
+	}
+	return false
 }
 
 // inputOf returns the input of a selector. path has its ancestors, outermost first.
@@ -47,6 +59,7 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 	if selector.Timestamp != nil || selector.StartOrEnd != 0 {
 		return in, false
 	}
+	in.Selector = selector.String()
 	in.Offset = selector.OriginalOffset
 	inSubquery := false
 	for i, ancestor := range path {

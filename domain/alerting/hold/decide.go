@@ -48,7 +48,7 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 		}
 		presence := e.Pushed.presenceOf(a.Labels)
 		switch {
-		case hasGap && began.Sub(e.Streak) <= chainMax, e.isOwed(a) && !isAbsent:
+		case hasGap && began.Sub(e.Streak) <= chainMax, e.isOwed(a) && !isAbsent && !e.isFromGap(inputs, a):
 			held.Alerts[key] = a
 		case presence == present, presence == resumed && isFound:
 		case isFound && !isPending && isMonotonic: // It is true already, whatever is missing.
@@ -65,6 +65,21 @@ func Decide(inputs []rule.Input, before, found rule.Alerts, e Evidence) (held ru
 // learned of it yet.
 func (e Evidence) isOwed(a rule.Alert) bool {
 	return e.Delay.keeps(a.FiredAt, e.At) && a.FiredAt.After(e.Outage.From) && e.At.After(e.Outage.FirstUntil)
+}
+
+// isFromGap reports whether an alert that ends has fired only because its senders were off with the cluster. They have
+// returned since, so nobody needs to learn of it.
+func (e Evidence) isFromGap(inputs []rule.Input, a rule.Alert) bool {
+	returnedAt := e.Pushed.returnOf(a.Labels)
+	return !returnedAt.IsZero() && slices.ContainsFunc(inputs, func(in rule.Input) bool {
+		shift := e.QueryOffset + in.Offset
+		// A peak after the outage is real. One that began in the outage rests on the last values before it.
+		if (in.Monotonic || in.Exceeds) && !in.DetectsAbsence {
+			return a.ActiveAt.Add(-shift).Before(e.Outage.Until)
+		}
+		// The previous evaluation still had the gap in its range.
+		return e.At.Add(-e.Elapsed - shift - in.Range - in.Delay).Before(returnedAt)
+	})
 }
 
 // gapOf returns since when evaluations see the earliest scrape gap on which an alert depends.

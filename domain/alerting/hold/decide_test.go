@@ -166,6 +166,29 @@ func TestLateAlertsLastUntilTheyAreRouted(t *testing.T) {
 	}
 }
 
+func TestAlertsOfASharedGapAreNotKept(t *testing.T) {
+	f := func(name, want string, in rule.Input, all ...*hold.History) {
+		t.Helper()
+		e := hold.Evidence{
+			At: second(60), Elapsed: 30 * time.Second, Outage: outage,
+			Delay: hold.Delay{}.Extend(outage.From, second(120)),
+		}
+		e.Pushed.Add(hold.Window{Outage: outage, Start: outage.From, End: e.At, IsFinal: true}, all)
+		if got, _ := decide(resolves, in, e); got != want {
+			t.Errorf("%s: the alert is %s, want it %s", name, got, want)
+		}
+	}
+	before, after := [2]int{-300, -100}, [2]int{20, 60}
+	ended, successor := series(t, "x", before), series(t, "y", after)
+	ranged := rule.Input{Range: time.Minute}
+	f("replaced", "free", ranged, ended, successor)
+	f("restarted", "free", ranged, series(t, "x", before, after))
+	f("dead", "held", ranged, ended)
+	f("dead, while another host has returned", "held", ranged, series(t, "a", before), successor)
+	f("one host has stayed on", "held", ranged, ended, successor, series(t, "z", [2]int{-300, 60}))
+	f("it has outlasted the gap", "held", rule.Input{}, ended, successor)
+}
+
 func TestOutagesInARowCountAsOne(t *testing.T) {
 	o := outage
 	for n := 60; n <= 300; n += 60 {

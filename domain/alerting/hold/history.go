@@ -34,7 +34,7 @@ type History struct {
 	IsScraped bool // its target has a scrape log
 	Continues bool // it has a sample after the evaluation
 
-	last             time.Time
+	first, last      time.Time
 	isStale          bool
 	steps            int
 	evenSteps        int           // those about as long as the one before
@@ -60,6 +60,7 @@ func (s *History) Add(at time.Time, value float64, o Outage) {
 		s.step = step
 		s.steps++
 	}
+	s.first = cmp.Or(s.first, at)
 	s.last = at
 	s.isStale = metric.IsStale(value)
 }
@@ -114,6 +115,18 @@ type Window struct {
 
 // Lacks reports whether a series has no sample since the outage up to the end of the window.
 func (w Window) Lacks(s *History) bool { return s.presenceIn(w.Range, w.End, w.Outage) >= quiet }
+
+// returnOf returns the first sample of a series after the outage, if it has none from the time before that. That is so
+// for the successor of a series, and for a series whose sender was off.
+func (w Window) returnOf(s *History) time.Time {
+	switch {
+	case s.first.After(w.Start):
+		return s.first
+	case w.End.Sub(s.resumedAt) < HistoryLength-s.stepMin*3/2: // An older gap may be the part that was not read.
+		return s.resumedAt
+	}
+	return time.Time{}
+}
 
 func (w Window) presenceOf(s *History) presence {
 	p := s.presenceIn(w.Range, w.End, w.Outage)

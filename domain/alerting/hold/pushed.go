@@ -3,6 +3,7 @@ package hold
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -17,9 +18,11 @@ type Pushed struct {
 
 // pushedMetric has the series of one metric and selector.
 type pushedMetric struct {
-	keys    map[string]bool // of their tags
-	missing seriesIndex     // those that are not present, the worst first
-	back    seriesIndex
+	keys     map[string]bool // of their tags
+	missing  seriesIndex     // those that are not present, the worst first
+	back     seriesIndex
+	unbroken seriesIndex // those with samples throughout the outage
+	returned seriesIndex // those with a returnedAt, the latest first
 }
 
 // seriesIndex has series under each of their tags, and under the zero tag.
@@ -42,9 +45,11 @@ func (index seriesIndex) first(required []metric.Tag) seriesPresence {
 }
 
 type seriesPresence struct {
-	tags     metric.Tags
-	presence presence
-	isBack   bool // it shows that its client has returned
+	tags       metric.Tags
+	presence   presence
+	isBack     bool // it shows that its client has returned
+	isUnbroken bool
+	returnedAt time.Time // see Window.returnOf
 }
 
 // Add adds the series of one metric that an input selects.
@@ -61,7 +66,11 @@ func (p *Pushed) Add(w Window, series []*History) {
 		}
 		state := w.presenceOf(s)
 		isBack := state < quiet && (s.isFrequent() || s.last.After(w.Outage.Until))
-		list = append(list, seriesPresence{tags: s.Tags, presence: state, isBack: isBack})
+		returnedAt := w.returnOf(s)
+		list = append(list, seriesPresence{
+			tags: s.Tags, presence: state, isBack: isBack, returnedAt: returnedAt,
+			isUnbroken: returnedAt.IsZero() && !w.Lacks(s),
+		})
 	}
 	if len(list) > 0 { // The labels of a scraped series then exclude the pushed ones.
 		p.addMetric(append(list, scraped...))
@@ -86,20 +95,32 @@ func (p *Pushed) addTags(tags metric.Tags) {
 }
 
 func (p *Pushed) addMetric(list []seriesPresence) {
-	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
-	m := pushedMetric{keys: map[string]bool{}, missing: seriesIndex{}, back: seriesIndex{}}
+	m := pushedMetric{keys: map[string]bool{}}
 	for _, s := range list {
-		for _, tag := range append(s.tags.All(), metric.Tag{}) {
+		for _, tag := range s.tags.All() {
 			m.keys[tag.Key] = true
-			if s.isBack {
-				m.back[tag] = append(m.back[tag], s)
-			}
-			if s.presence != present {
-				m.missing[tag] = append(m.missing[tag], s)
+		}
+	}
+	m.back = indexOf(list, func(s seriesPresence) bool { return s.isBack })
+	m.unbroken = indexOf(list, func(s seriesPresence) bool { return s.isUnbroken })
+	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
+	m.missing = indexOf(list, func(s seriesPresence) bool { return s.presence != present })
+	slices.SortFunc(list, func(a, b seriesPresence) int { return b.returnedAt.Compare(a.returnedAt) })
+	m.returned = indexOf(list, func(s seriesPresence) bool { return !s.returnedAt.IsZero() })
+	p.metrics = append(p.metrics, m)
+}
+
+// indexOf returns an index of the series that pass a test, in their order.
+func indexOf(list []seriesPresence, test func(seriesPresence) bool) seriesIndex {
+	index := seriesIndex{}
+	for _, s := range list {
+		if test(s) {
+			for _, tag := range append(s.tags.All(), metric.Tag{}) {
+				index[tag] = append(index[tag], s)
 			}
 		}
 	}
-	p.metrics = append(p.metrics, m)
+	return index
 }
 
 // presenceOf returns the worst presence of the series that feed an alert. As in Sources.gapOf, a label that names some
@@ -107,12 +128,7 @@ func (p *Pushed) addMetric(list []seriesPresence) {
 func (p *Pushed) presenceOf(labels map[string]string) presence {
 	worst, isBack := present, false
 	for _, m := range p.metrics {
-		var required []metric.Tag
-		for key, value := range labels {
-			if tag := (metric.Tag{Key: key, Value: value}); m.keys[key] && p.tags[tag] {
-				required = append(required, tag)
-			}
-		}
+		required := p.required(m, labels)
 		worst = max(worst, m.missing.first(required).presence)
 		isBack = isBack || m.back.first(required).isBack
 	}
@@ -120,6 +136,31 @@ func (p *Pushed) presenceOf(labels map[string]string) presence {
 		return resumed
 	}
 	return worst
+}
+
+// returnOf returns when the last of the series that feed an alert has returned, under its old labels or new ones. It
+// returns the zero time if none has returned, or if any has samples throughout the outage.
+func (p *Pushed) returnOf(labels map[string]string) (last time.Time) {
+	for _, m := range p.metrics {
+		required := p.required(m, labels)
+		if m.unbroken.first(required).isUnbroken {
+			return time.Time{}
+		}
+		if at := m.returned.first(required).returnedAt; at.After(last) {
+			last = at
+		}
+	}
+	return last
+}
+
+// required returns the labels of an alert that a series of m must have to feed it.
+func (p *Pushed) required(m pushedMetric, labels map[string]string) (tags []metric.Tag) {
+	for key, value := range labels {
+		if tag := (metric.Tag{Key: key, Value: value}); m.keys[key] && p.tags[tag] {
+			tags = append(tags, tag)
+		}
+	}
+	return tags
 }
 
 func hasAll(tags metric.Tags, required []metric.Tag) bool {

@@ -19,11 +19,12 @@ const (
 
 // Input is a selector that a rule reads.
 type Input struct {
-	Metric metric.Metric   // zero if the selector does not name one metric
-	Names  metric.Matchers // which metrics, if Metric is zero
-	Tags   metric.Matchers
-	Range  time.Duration // 0 for an instant selector
-	Offset time.Duration
+	Selector string          // as the rule writes it, for messages
+	Metric   metric.Metric   // zero if the selector does not name one metric
+	Names    metric.Matchers // which metrics, if Metric is zero
+	Tags     metric.Matchers
+	Range    time.Duration // 0 for an instant selector
+	Offset   time.Duration
 	// Delay is how much later the rule may see the samples, because it reads them through recording rules.
 	Delay time.Duration
 	// SpansGaps is set for functions such as rate, whose result is right if the range has samples on both sides of a
@@ -34,6 +35,8 @@ type Input struct {
 	InAbsent       bool // only the former
 	// Monotonic is set if missing samples cannot be the reason that the rule selects a series, as in sum(x) > 1.
 	Monotonic bool
+	// Exceeds is set if the rule looks for a value above a threshold, as in avg(x) > 1.
+	Exceeds bool
 }
 
 // Through converts inner, an input of the recording rule that writes in at the given interval, into an input of the
@@ -46,6 +49,7 @@ func (in Input) Through(inner Input, interval time.Duration) Input {
 	inner.InAbsent = in.InAbsent
 	inner.SpansGaps = inner.SpansGaps && in.Range == 0
 	inner.Monotonic = false
+	inner.Exceeds = in.Exceeds
 	return inner
 }
 
