@@ -83,7 +83,9 @@ func TestGoldenRules(t *testing.T) {
 			},
 			{Group: rule.Group{
 				File: "b.yml", Name: "first", Interval: time.Minute,
-			}, Node: "n2", LastEvaluation: received.Time(), Rules: []rule.Status{failing}},
+			}, Node: "n2", LastEvaluation: received.Time(), Rules: []rule.Status{failing}, Wait: rule.Wait{
+				Selector: `up{job="api"}`, Deadline: received.Time().Add(2 * time.Minute),
+			}},
 			{Group: rule.Group{
 				File: "b.yml", Name: "second", Interval: time.Minute,
 			}, Rules: []rule.Status{{Rule: high, State: rule.Inactive}}},

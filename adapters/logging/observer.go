@@ -5,6 +5,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/bytesize"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -109,6 +110,18 @@ func (o Observer) ProblemChanged(p inbound.Problem, over bool) {
 func (o Observer) DaysTrimmed(to metric.Trimmed, used, limit bytesize.Size) {
 	o.Logger.Info().Stringer("before", to.Before).Bool("archived", to.Archived).Int64("bytes", int64(used)).
 		Stringer("limit", limit).Msg("the oldest days leave the shards, because this node is over the retention size")
+}
+
+// RuleGroupWaits implements outbound.Observer.
+func (o Observer) RuleGroupWaits(group rule.Key, w rule.Wait) {
+	event := o.Logger.Info().Stringer("group", group)
+	if w.IsForGroup() {
+		event.Stringer("awaited", w.Group).
+			Msg("a rule group waits for another group to record the results that it reads")
+		return
+	}
+	event.Str("selector", w.Selector).Time("deadline", w.Deadline).
+		Msg("a rule group waits for pushed series to return after an outage")
 }
 
 // RuleFilesFailed implements outbound.Observer.

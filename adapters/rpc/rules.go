@@ -65,6 +65,8 @@ func encodeRules(r rule.Report) *workerpb.RulesResponse {
 			Limit: int64(g.Limit),
 			Node:  g.Node, LastEvaluation: microsOf(g.LastEvaluation), TookNanos: int64(g.Took),
 			Missing: int64(g.Missing), LeftOut: int64(g.Skipped),
+			AwaitedSelector: g.Wait.Selector, WaitDeadline: microsOf(g.Wait.Deadline),
+			AwaitedFile: g.Wait.Group.File, AwaitedGroup: g.Wait.Group.Name,
 			Rules: make([]*workerpb.Rule, len(g.Rules)),
 		}
 		for k, s := range g.Rules {
@@ -105,6 +107,10 @@ func decodeRules(m *workerpb.RulesResponse) rule.Report {
 			Node: g.GetNode(), LastEvaluation: timeOf(g.GetLastEvaluation()), Took: time.Duration(g.GetTookNanos()),
 			Missing: int(g.GetMissing()),
 			Skipped: int(g.GetLeftOut()),
+			Wait: rule.Wait{
+				Selector: g.GetAwaitedSelector(), Deadline: timeOf(g.GetWaitDeadline()),
+				Group: rule.Key{File: g.GetAwaitedFile(), Name: g.GetAwaitedGroup()},
+			},
 		}
 		for _, s := range g.GetRules() {
 			one := decodeRule(s)

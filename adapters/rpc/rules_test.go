@@ -28,6 +28,7 @@ func testRules() rule.Report {
 	return rule.Report{Alertmanagers: []string{"http://am:9093"}, Unsent: "refused", Groups: []rule.GroupStatus{
 		{
 			Group: g, Node: "remote", LastEvaluation: at, Took: time.Millisecond, Missing: 1, Skipped: 2,
+			Wait: rule.Wait{Selector: "up", Deadline: at, Group: rule.Key{File: "o.yml", Name: "other"}},
 			Rules: []rule.Status{
 				{Rule: high, State: rule.Firing, LastEvaluation: at, Took: 7, Alerts: []rule.Alert{{
 					Labels: map[string]string{"alertname": "High"}, Annotations: map[string]string{"summary": "2"},

@@ -7,12 +7,12 @@ import (
 
 // ruleObserver implements outbound.RuleObserver.
 type ruleObserver struct {
-	outbound.TaskObserver
+	outbound.Observer
 	t *Telemetry
 }
 
-// Rules returns an observer that counts the evaluations of rules and passes failures to next.
-func (t *Telemetry) Rules(next outbound.TaskObserver) outbound.RuleObserver {
+// Rules returns an observer that counts the evaluations of rules and passes other events to next.
+func (t *Telemetry) Rules(next outbound.Observer) outbound.RuleObserver {
 	t.Counter(RulesEvaluations) // exported from 0 on, so that the first failure is an increase
 	t.Counter(RulesFailures)
 	return ruleObserver{next, t}

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// noteDelay records that an outage has delayed the next evaluation until now. A catch-up does so once a second.
+// noteDelay records that an outage or a wait has delayed the next evaluation until now. A catch-up does so once a second.
 func (gr *groupRunner) noteDelay(ctx context.Context, now time.Time) error {
 	d := &gr.delay
 	if !hasAlerts(&gr.plan.group) || now.Sub(d.Until).Abs() < recheckInterval {
@@ -23,6 +23,14 @@ func (gr *groupRunner) noteDelay(ctx context.Context, now time.Time) error {
 	// Only another owner needs the record. If writes keep failing, so does the evaluation, which reports it.
 	_ = gr.saveTimes(ctx, delayTagsOf(gr.key), d.Until, d.From)
 	return nil
+}
+
+// delayOf returns the delay of the rule with index i.
+func (gr *groupRunner) delayOf(i int) hold.Delay {
+	if gr.survey.dependenceOf(i) != independent {
+		return gr.delay
+	}
+	return gr.laneDelays[gr.plan.keys[i]]
 }
 
 // restoreDelay continues with the delay that an earlier owner has saved, if it affects evaluations after last.

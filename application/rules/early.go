@@ -17,6 +17,7 @@ type early struct {
 	alerts     map[string]rule.Alerts // by rule key: as last notified
 	at         time.Time              // of their evaluation; zero unless they are newer than the stored state
 	storedAt   time.Time              // of their evaluation, if at is zero
+	isOutdated bool                   // a lane has reached the present since
 }
 
 // isSent reports whether the last notification was an early one.

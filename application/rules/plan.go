@@ -51,6 +51,15 @@ func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 	return p
 }
 
+// indexes returns the indexes of all rules.
+func (p *plan) indexes() []int {
+	all := make([]int, len(p.keys))
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}
+
 // readsOf is the engine's Reads. A rule whose analysis panics may read anything; its evaluation reports the error.
 func readsOf(engine outbound.RuleEngine, r *rule.Rule) (metrics []string, known bool) {
 	_ = panics.Catch(func() error {

@@ -194,6 +194,8 @@ type observer struct {
 
 func (observer) Evaluated(rule.GroupStatus) {}
 
+func (observer) RuleGroupWaits(rule.Key, rule.Wait) {}
+
 func (o observer) TaskFailed(action string, err error) {
 	if o.t != nil {
 		o.t.Error(action, err)

@@ -32,6 +32,8 @@ const (
 	outageTag = "__outage__"
 	// delayTag replaces groupTag in the record of the evaluations that it has delayed.
 	delayTag = "__delay__"
+	// aheadTag replaces groupTag in the record of the rules that are ahead of the journal.
+	aheadTag = "__ahead__"
 )
 
 // newSeries returns the series of a metric with labels. Labels with an empty value are omitted.
@@ -71,6 +73,11 @@ func outageTagsOf(k rule.Key) []metric.Tag {
 // delayTagsOf is tagsOf for the record of delayed evaluations.
 func delayTagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: delayTag, Value: k.Name}}
+}
+
+// aheadTagsOf is tagsOf for the record of the rules that are ahead of the journal.
+func aheadTagsOf(k rule.Key) []metric.Tag {
+	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: aheadTag, Value: k.Name}}
 }
 
 // journalOf returns the series that records a group's evaluations.

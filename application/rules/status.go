@@ -8,6 +8,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
+// waitShown is how long the status of a group that is still behind shows its last wait. A group that follows another
+// one alternates between waiting and evaluating.
+const waitShown = 5 * time.Second
+
 // publish updates what status returns. done is the latest evaluation, or nil if this node has done none since it took
 // the group over or since the group changed. In that case the alerts come from the stored state.
 func (gr *groupRunner) publish(done *evaluation) {
@@ -46,11 +50,13 @@ func (gr *groupRunner) publish(done *evaluation) {
 }
 
 // publishWait updates the status of a postponed group. Its alerts are those that were notified.
-func (gr *groupRunner) publishWait(now time.Time) {
+func (gr *groupRunner) publishWait(w rule.Wait, now time.Time) {
 	gr.mu.Lock()
 	defer gr.mu.Unlock()
 	isCurrent := gr.mu.waitedAt.After(gr.early.at)
 	gr.mu.waitedAt = now
+	gr.mu.wait = w
+	gr.mu.waitShownTo = now.Add(waitShown)
 	if isCurrent || !gr.early.isSent() {
 		return
 	}
@@ -74,6 +80,9 @@ func (gr *groupRunner) status() rule.GroupStatus {
 	}
 	if !s.LastEvaluation.IsZero() {
 		s.Missing = s.Group.Due(cmp.Or(gr.mu.waitedAt, s.LastEvaluation), now)
+	}
+	if !gr.mu.waitedAt.IsZero() || (s.Missing > 0 && now.Before(gr.mu.waitShownTo)) {
+		s.Wait = gr.mu.wait
 	}
 	return s
 }

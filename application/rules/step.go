@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/phase"
 	"github.com/raftmetrics/raftmetrics/domain/beat"
 )
@@ -35,19 +36,21 @@ func (gr *groupRunner) transition(ctx context.Context) (idle time.Duration, err 
 	gr.enter(next)
 	for _, a := range actions {
 		if err == nil || a.SurvivesFailure() {
-			err = cmp.Or(err, gr.act(ctx, a, o.Now))
+			err = cmp.Or(err, gr.act(ctx, a, o))
 		}
 	}
 	if next == phase.Following {
 		return recheckInterval, err
 	}
 	gr.detector.SeePhase(next, wallTime(gr.config.Clock.Now()))
-	g := &gr.plan.group
-	if next == phase.TakingOver || slices.Contains(actions, phase.Evaluate) ||
-		(next == phase.Postponed && !gr.isOnSchedule(g.Slot(o.Now))) {
+	if next == phase.TakingOver || slices.Contains(actions, phase.Evaluate) {
 		return 0, err
 	}
-	return g.Next(o.Now).Sub(gr.config.Clock.Now()), err
+	idle = gr.plan.group.Next(o.Now).Sub(gr.config.Clock.Now())
+	if next == phase.Postponed {
+		idle = min(idle, gr.pauseOf(o.Wait))
+	}
+	return idle, err
 }
 
 // observe returns what phase.Next needs. After an error, only the observation of a follower is complete, or one that
@@ -77,15 +80,19 @@ func (gr *groupRunner) observe(ctx context.Context) (o phase.Observation, err er
 	o.Due = gr.plan.group.Next(gr.state.last)
 	o.Outage = gr.detector.Outage()
 	o.IsUnnotified = gr.unnotified != nil
+	o.IsLate = phase.IsLate(&gr.plan.group, o.Due, o.Now)
+	o.IsSlow = gr.isSlow()
+	o.HasFollowed = gr.sources.wasAwaited
 	if o.MayWait() {
-		o.Waits, err = gr.awaits(ctx, o)
+		o.Wait, err = gr.findWait(ctx, o)
 		o.HasFailed = err != nil
 	}
 	return o, err
 }
 
-// act does one action of the step that began at now.
-func (gr *groupRunner) act(ctx context.Context, a phase.Action, now time.Time) error {
+// act does one action that an observation has led to.
+func (gr *groupRunner) act(ctx context.Context, a phase.Action, o phase.Observation) error {
+	now := o.Now
 	switch a {
 	case phase.TakeOver:
 		return gr.takeOver(ctx, gr.config.Clock.Now())
@@ -101,11 +108,19 @@ func (gr *groupRunner) act(ctx context.Context, a phase.Action, now time.Time) e
 	case phase.NoteDelay:
 		return gr.noteDelay(ctx, now)
 	case phase.RunAhead:
-		return gr.evaluateAhead(ctx, now)
+		if err := gr.runAhead(ctx, freeLane, now); err != nil {
+			return err
+		}
+		return gr.runAhead(ctx, groupsLane, now)
+	case phase.RunPushedAhead:
+		return gr.runAhead(ctx, clientsLane, now)
+	case phase.ForgetSources:
+		gr.sources = sources{}
 	case phase.NotifyEarly:
 		gr.notifyEarly(ctx, now)
 	case phase.ShowWait:
-		gr.publishWait(now)
+		gr.logWait(o.Wait)
+		gr.publishWait(o.Wait, now)
 	case phase.Evaluate:
 		return gr.evaluate(ctx, now)
 	}
@@ -116,8 +131,10 @@ func (gr *groupRunner) act(ctx context.Context, a phase.Action, now time.Time) e
 func (gr *groupRunner) evaluate(ctx context.Context, now time.Time) error {
 	if gr.current == nil {
 		gr.current = gr.begin(gr.plan, gr.state, gr.due(now))
-		gr.current.survey = gr.survey
-		gr.current.delay = gr.delay
+		gr.current.delays = make([]hold.Delay, len(gr.plan.keys))
+		for i := range gr.current.delays {
+			gr.current.delays[i] = gr.delayOf(i)
+		}
 		gr.current.ahead = gr.ahead
 		gr.retried = false
 	}
@@ -129,8 +146,10 @@ func (gr *groupRunner) evaluate(ctx context.Context, now time.Time) error {
 	done := gr.current
 	gr.state, gr.current, gr.unnotified = done.after, nil, done
 	if !gr.retried {
-		gr.pace += (min(gr.config.Clock.Monotonic()-done.began, 2*done.plan.group.Interval) - gr.pace) / paceLength
+		took := gr.config.Clock.Monotonic() - done.began + done.ahead.tookAt(done.after.last)
+		gr.pace += (min(took, 2*done.plan.group.Interval) - gr.pace) / paceLength
 	}
+	gr.turnDelay = 0
 	gr.publish(done)
 	gr.config.Observer.Evaluated(gr.status())
 	return gr.notify(ctx)

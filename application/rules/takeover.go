@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -20,6 +21,7 @@ func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) error {
 		return err
 	}
 	gr.state = state
+	gr.laneDelays = map[string]hold.Delay{}
 	gr.detector.TakeOver(gr.savedOutage, state.last, gr.config.Clock.Now(), gr.config.Clock.Monotonic()-gr.began)
 	gr.publish(nil)
 	gr.progress.advance(gr.config.Clock.Monotonic())

@@ -3,6 +3,7 @@ package outbound
 import (
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -40,6 +41,8 @@ type Observer interface {
 
 	// RuleFilesFailed reports that stored rule files do not load, and again if they change and still do not.
 	RuleFilesFailed(err error)
+	// RuleGroupWaits reports that a group's evaluations are postponed: once for clients, and once for other groups.
+	RuleGroupWaits(group rule.Key, w rule.Wait)
 
 	// BackupEnded reports a scheduled backup that began at the given time, with its error if it failed.
 	BackupEnded(began time.Time, err error)

@@ -71,6 +71,8 @@ type RuleParser interface {
 // RuleObserver receives the events of rule evaluation. No method may block.
 type RuleObserver interface {
 	TaskObserver
+	// RuleGroupWaits is that of Observer.
+	RuleGroupWaits(group rule.Key, w rule.Wait)
 	// Evaluated reports a stored evaluation of a group.
 	Evaluated(g rule.GroupStatus)
 }

@@ -49,14 +49,18 @@ type site struct {
 	valuesOf func(senders.Sample) map[string]float64 // by metric
 	// queryTime passes between a query and its result.
 	queryTime time.Duration
-	onNotify  func([]rule.Alert) // may be nil
-	newest    *rules.Evaluator   // of the node that started last
+	// catchUpTime passes in addition, by the text of a query, if its evaluation is overdue.
+	catchUpTime map[string]time.Duration
+	onNotify    func([]rule.Alert) // may be nil
+	newest      *rules.Evaluator   // of the node that started last
 
 	mu struct {
 		sync.Mutex
-		leader string
-		lost   []shard.ID // without a leader, which fails the queries of all metrics but the evaluator's own
-		isFull bool       // the disk
+		leader  string
+		lost    []shard.ID             // without a leader, which fails the queries of all metrics but the evaluator's own
+		unowned rule.Key               // a group that no node evaluates
+		isFull  bool                   // the disk
+		waits   map[string][]rule.Wait // that were logged, by the name of the group
 		// By the name and host of an alert:
 		pages    map[string][]time.Time
 		resolved map[string]time.Time
@@ -68,6 +72,7 @@ func newSite(t *testing.T, groups ...rule.Group) *site {
 	t.Helper()
 	s := &site{t: t, registry: rules.NewRegistry(), store: open(t, memory.New(memory.Options{}), nil)}
 	s.calm = true
+	s.mu.waits = map[string][]rule.Wait{}
 	s.mu.pages = map[string][]time.Time{}
 	s.mu.resolved = map[string]time.Time{}
 	s.mu.firedAt = map[string]time.Time{}
@@ -82,6 +87,13 @@ func (s *site) start(name string) (stop func()) {
 		defer time.Sleep(s.queryTime)
 		if err := s.unavailable(); err != nil {
 			return nil, err
+		}
+		if time.Since(at) > time.Second {
+			select {
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			case <-time.After(s.catchUpTime[text]):
+			}
 		}
 		return query(ctx, text, at)
 	}}
@@ -206,8 +218,13 @@ func (s *site) valueAt(expression string, at time.Time) float64 {
 
 func (*site) Evaluated(rule.GroupStatus) {}
 
+func (s *site) RuleGroupWaits(group rule.Key, w rule.Wait) {
+	s.set(func() { s.mu.waits[group.Name] = append(s.mu.waits[group.Name], w) })
+}
+
 func (s *site) TaskFailed(action string, err error) {
-	if !errors.Is(err, errNoLeader) && !errors.Is(err, errDiskFull) {
+	isSkip := strings.HasPrefix(action, "catch up")
+	if !errors.Is(err, errNoLeader) && !errors.Is(err, errDiskFull) && !isSkip {
 		s.t.Error(action, err)
 	}
 }
@@ -220,7 +237,12 @@ type siteNode struct {
 	name string
 }
 
-func (n siteNode) Owns(task ownership.Task) bool { return n.site.Leader(task.Shard).String() == n.name }
+func (n siteNode) Owns(task ownership.Task) bool {
+	leads := n.site.Leader(task.Shard).String() == n.name
+	n.site.mu.Lock()
+	defer n.site.mu.Unlock()
+	return leads && task.ID != ownership.ID(n.site.mu.unowned.String())
+}
 
 func (n siteNode) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	n.site.mu.Lock()

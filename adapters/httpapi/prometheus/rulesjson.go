@@ -22,6 +22,13 @@ type (
 		QueryOffset    float64   `json:"queryOffset,omitempty"` // not in Prometheus
 		EvaluationTime float64   `json:"evaluationTime"`
 		LastEvaluation time.Time `json:"lastEvaluation"`
+		WaitingFor     waitJSON  `json:"waitingFor,omitzero"` // not in Prometheus
+	}
+	waitJSON struct {
+		Selector string    `json:"selector,omitempty"`
+		Deadline time.Time `json:"deadline,omitzero"`
+		File     string    `json:"file,omitempty"`
+		Group    string    `json:"group,omitempty"`
 	}
 	recordingJSON struct {
 		Name           string            `json:"name"`
@@ -58,6 +65,12 @@ func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
 	response := groupJSON{
 		Name: g.Name, File: g.File, Rules: make([]any, len(g.Rules)), Interval: g.Interval.Seconds(), Limit: g.Limit,
 		EvaluationTime: g.Took.Seconds(), LastEvaluation: g.LastEvaluation, QueryOffset: g.QueryOffset.Seconds(),
+		WaitingFor: waitJSON{
+			Selector: g.Wait.Selector,
+			Deadline: g.Wait.Deadline.UTC(),
+			File:     g.Wait.Group.File,
+			Group:    g.Wait.Group.Name,
+		},
 	}
 	for i := range g.Rules {
 		response.Rules[i] = a.ruleJSONOf(&g.Rules[i], withAlerts)

@@ -4907,8 +4907,13 @@ type RuleGroup struct {
 	Missing          int64                  `protobuf:"varint,9,opt,name=missing,proto3" json:"missing,omitempty"`
 	LeftOut          int64                  `protobuf:"varint,10,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	Rules            []*Rule                `protobuf:"bytes,11,rep,name=rules,proto3" json:"rules,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// These are rule.Wait.
+	AwaitedSelector string `protobuf:"bytes,12,opt,name=awaited_selector,json=awaitedSelector,proto3" json:"awaited_selector,omitempty"`
+	WaitDeadline    int64  `protobuf:"zigzag64,13,opt,name=wait_deadline,json=waitDeadline,proto3" json:"wait_deadline,omitempty"` // Unix microseconds; 0: none
+	AwaitedFile     string `protobuf:"bytes,14,opt,name=awaited_file,json=awaitedFile,proto3" json:"awaited_file,omitempty"`
+	AwaitedGroup    string `protobuf:"bytes,15,opt,name=awaited_group,json=awaitedGroup,proto3" json:"awaited_group,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RuleGroup) Reset() {
@@ -5016,6 +5021,34 @@ func (x *RuleGroup) GetRules() []*Rule {
 		return x.Rules
 	}
 	return nil
+}
+
+func (x *RuleGroup) GetAwaitedSelector() string {
+	if x != nil {
+		return x.AwaitedSelector
+	}
+	return ""
+}
+
+func (x *RuleGroup) GetWaitDeadline() int64 {
+	if x != nil {
+		return x.WaitDeadline
+	}
+	return 0
+}
+
+func (x *RuleGroup) GetAwaitedFile() string {
+	if x != nil {
+		return x.AwaitedFile
+	}
+	return ""
+}
+
+func (x *RuleGroup) GetAwaitedGroup() string {
+	if x != nil {
+		return x.AwaitedGroup
+	}
+	return ""
 }
 
 // Rule is rule.Status.
@@ -7301,7 +7334,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\rRulesResponse\x128\n" +
 	"\x06groups\x18\x01 \x03(\v2 .raftmetrics.worker.v1.RuleGroupR\x06groups\x12$\n" +
 	"\ralertmanagers\x18\x02 \x03(\tR\ralertmanagers\x12\x16\n" +
-	"\x06unsent\x18\x03 \x01(\tR\x06unsent\"\xe2\x02\n" +
+	"\x06unsent\x18\x03 \x01(\tR\x06unsent\"\xfa\x03\n" +
 	"\tRuleGroup\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
@@ -7315,7 +7348,11 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\amissing\x18\t \x01(\x03R\amissing\x12\x19\n" +
 	"\bleft_out\x18\n" +
 	" \x01(\x03R\aleftOut\x121\n" +
-	"\x05rules\x18\v \x03(\v2\x1b.raftmetrics.worker.v1.RuleR\x05rules\"\xda\x04\n" +
+	"\x05rules\x18\v \x03(\v2\x1b.raftmetrics.worker.v1.RuleR\x05rules\x12)\n" +
+	"\x10awaited_selector\x18\f \x01(\tR\x0fawaitedSelector\x12#\n" +
+	"\rwait_deadline\x18\r \x01(\x12R\fwaitDeadline\x12!\n" +
+	"\fawaited_file\x18\x0e \x01(\tR\vawaitedFile\x12#\n" +
+	"\rawaited_group\x18\x0f \x01(\tR\fawaitedGroup\"\xda\x04\n" +
 	"\x04Rule\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x14\n" +
 	"\x05alert\x18\x02 \x01(\tR\x05alert\x12\x1e\n" +

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 // Phase is the state of a rule group on one node.
@@ -41,8 +42,12 @@ const (
 	Discard
 	// NoteDelay records that the next evaluation is late, so that its alerts last until they are routed.
 	NoteDelay
-	// RunAhead evaluates the rules that need not wait.
+	// RunAhead evaluates the rules without pushed series, as far as the results that they read are stored.
 	RunAhead
+	// RunPushedAhead evaluates the rules with pushed series that read no other group.
+	RunPushedAhead
+	// ForgetSources drops what is known about the progress of other groups, which the next catch-up must judge again.
+	ForgetSources
 	// NotifyEarly notifies of the current alerts if evaluations are overdue. It also runs after an action has failed.
 	NotifyEarly
 	// ShowWait publishes the wait. It also runs after an action has failed.
@@ -66,15 +71,26 @@ type Observation struct {
 	Due          time.Time // the timestamp of the next evaluation
 	Outage       hold.Outage
 	IsUnnotified bool // a notification is queued
-	// Waits is set if the next evaluation lacks the samples of clients or the results of a group, and HasFailed if that
-	// could not be found out. The runner looks only if MayWait.
-	Waits, HasFailed bool
+	IsLate       bool // see IsLate
+	IsSlow       bool // the group takes longer than its interval, so it skips evaluations instead of catching up
+	// HasFollowed is set if the group has waited for another one since its last ForgetSources. It reaches the present
+	// first, so its next evaluation is on time although that group may still be behind.
+	HasFollowed bool
+	// Wait is what the next evaluation lacks, and HasFailed is set if that could not be found out. The runner looks only
+	// if MayWait.
+	Wait      rule.Wait
+	HasFailed bool
 }
 
-// MayWait reports whether the next evaluation is one that can be postponed.
+// IsRecovering reports whether the next evaluation follows an outage so closely that it may lack backlogs, or the
+// results of groups that have waited for them.
+func (o Observation) IsRecovering() bool {
+	return o.Due.After(o.Outage.From) && o.Now.Before(o.Outage.Deadline().Add(SettleMax))
+}
+
+// MayWait reports whether the next evaluation is due, and can be postponed.
 func (o Observation) MayWait() bool {
-	// The groups that this one reads get some time to catch up after the deadline.
-	return !o.Due.After(o.Now) && o.Due.After(o.Outage.From) && o.Now.Before(o.Outage.Deadline().Add(SettleMax))
+	return !o.Due.After(o.Now) && (o.IsRecovering() || ((o.IsLate || o.HasFollowed) && !o.IsSlow))
 }
 
 // Next returns the phase that follows p, and what to do in it, in order.
@@ -92,17 +108,22 @@ func Next(p Phase, o Observation) (Phase, []Action) {
 		actions = append(actions, Notify)
 	}
 	switch {
-	case o.Due.After(o.Now), o.HasFailed:
+	case o.Due.After(o.Now), o.HasFailed && !p.IsBehind():
 		return OnSchedule, append(actions, NotifyEarly)
-	case o.Waits:
+	case o.HasFailed:
+		return CatchingUp, append(actions, NotifyEarly)
+	case o.Wait.IsForGroup():
+		return Postponed, append(actions, Discard, RunAhead, RunPushedAhead, NotifyEarly, ShowWait)
+	case !o.Wait.IsZero():
 		return Postponed, append(actions, Discard, RunAhead, NotifyEarly, ShowWait)
-	}
-	isCatchingUp := p.IsBehind() && o.MayWait()
-	if o.Outage.Affects(o.Due) && (isCatchingUp || o.Now.Sub(o.Due) > FailoverMax) {
+	case p.IsBehind() && !o.IsSlow && o.HasFollowed:
+		return CatchingUp, append(actions, NoteDelay, RunAhead, RunPushedAhead, NotifyEarly, Evaluate)
+	case p.IsBehind() && !o.IsSlow:
+		return CatchingUp, append(actions, NoteDelay, RunAhead, NotifyEarly, Evaluate)
+	case o.Outage.Affects(o.Due) && o.Now.Sub(o.Due) > FailoverMax:
 		actions = append(actions, NoteDelay)
-	}
-	if isCatchingUp {
-		return CatchingUp, append(actions, RunAhead, NotifyEarly, Evaluate)
+	case !o.IsRecovering() && !o.IsLate:
+		actions = append(actions, ForgetSources)
 	}
 	return OnSchedule, append(actions, NotifyEarly, Evaluate)
 }

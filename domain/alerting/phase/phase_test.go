@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 func second(n int) time.Time { return time.Unix(1e9+int64(n), 0) }
@@ -15,7 +16,9 @@ var outage = hold.Outage{From: second(-100), Until: second(0), FirstUntil: secon
 
 // owner returns the observation of an owner whose next evaluation is due at one second, made at another.
 func owner(due, now int) Observation {
-	return Observation{Owns: true, HasState: true, Due: second(due), Now: second(now), Outage: outage}
+	return Observation{
+		Owns: true, HasState: true, Due: second(due), Now: second(now), Outage: outage, IsLate: now-due > 60,
+	}
 }
 
 func TestNext(t *testing.T) {
@@ -27,7 +30,13 @@ func TestNext(t *testing.T) {
 	}
 	unnotified, waiting, failed := owner(10, 5), owner(-90, 5), owner(-90, 5)
 	unnotified.IsUnnotified = true
-	waiting.Waits = true
+	waiting.Wait.Selector = "up"
+	following, slow := owner(-90, 500), owner(1000, 1100)
+	following.Wait.Group = rule.Key{Name: "other"}
+	slow.IsSlow = true
+	slow.HasFollowed = true
+	released := owner(-90, 500)
+	released.HasFollowed = true
 	failed.HasFailed = true
 
 	f("another node owns it", Following, Observation{}, Following)
@@ -37,7 +46,7 @@ func TestNext(t *testing.T) {
 	f("set back", OnSchedule, Observation{Owns: true, HasState: true, IsSetBack: true}, TakingOver, TakeOver)
 	f("taken over", TakingOver, unnotified, OnSchedule, Notify, NotifyEarly)
 	f("nothing is due", OnSchedule, owner(1000, 999), OnSchedule, NotifyEarly)
-	f("due", OnSchedule, owner(1000, 1000), OnSchedule, NotifyEarly, Evaluate)
+	f("due", OnSchedule, owner(1000, 1000), OnSchedule, ForgetSources, NotifyEarly, Evaluate)
 	f("late without an outage", OnSchedule, owner(1000, 1100), OnSchedule, NotifyEarly, Evaluate)
 	f("on time after an outage", OnSchedule, owner(10, 15), OnSchedule, NotifyEarly, Evaluate)
 	f("late after an outage", OnSchedule, owner(10, 16), OnSchedule, NoteDelay, NotifyEarly, Evaluate)
@@ -46,8 +55,13 @@ func TestNext(t *testing.T) {
 	f("the wait is over", Postponed, owner(10, 11), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
 	f("catching up", CatchingUp, owner(-90, 121), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
 	f("caught up", CatchingUp, owner(130, 122), OnSchedule, NotifyEarly)
-	f("the recovery is over", CatchingUp, owner(170, 180), OnSchedule, NotifyEarly, Evaluate)
-	f("the store fails", Postponed, failed, OnSchedule, NotifyEarly)
+	f("a group is behind", OnSchedule, following, Postponed, Discard, RunAhead, RunPushedAhead, NotifyEarly, ShowWait)
+	f("catching up for long", CatchingUp, owner(500, 900), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
+	f("between two waits for a group", Postponed, released, CatchingUp,
+		NoteDelay, RunAhead, RunPushedAhead, NotifyEarly, Evaluate)
+	f("too slow to catch up", CatchingUp, slow, OnSchedule, NotifyEarly, Evaluate)
+	f("the store fails", OnSchedule, failed, OnSchedule, NotifyEarly)
+	f("the store fails in the wait", Postponed, failed, CatchingUp, NotifyEarly)
 }
 
 func TestMayWait(t *testing.T) {
@@ -59,7 +73,13 @@ func TestMayWait(t *testing.T) {
 	}
 	f("in the outage", owner(-90, 0), true)
 	f("not due", owner(10, 9), false)
-	f("before the outage", owner(-100, 0), false)
+	f("before the outage", owner(-100, -90), false)
+	followed, slow := owner(1000, 1000), owner(1000, 1100)
+	followed.HasFollowed = true
+	slow.IsSlow = true
+	f("late", owner(1000, 1100), true)
+	f("late, because it is slow", slow, false)
+	f("on time after following a group", followed, true)
 	f("just after the deadline", owner(179, 179), true)
 	f("a minute after it", owner(180, 180), false)
 }

@@ -86,6 +86,7 @@ type GroupStatus struct {
 	Missing        int       // evaluations that are overdue
 	Skipped        int       // evaluations that were skipped recently
 	FirstSkipped   time.Time // the first of them; only the node itself knows it
+	Wait           Wait
 	Rules          []Status
 }
 

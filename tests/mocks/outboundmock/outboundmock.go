@@ -4448,6 +4448,42 @@ func (c *MockObserverRuleFilesFailedCall) DoAndReturn(f func(error)) *MockObserv
 	return c
 }
 
+// RuleGroupWaits mocks base method.
+func (m *MockObserver) RuleGroupWaits(group rule.Key, w rule.Wait) {
+	m.ctrl.T.Helper()
+	m.ctrl.Call(m, "RuleGroupWaits", group, w)
+}
+
+// RuleGroupWaits indicates an expected call of RuleGroupWaits.
+func (mr *MockObserverMockRecorder) RuleGroupWaits(group, w any) *MockObserverRuleGroupWaitsCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "RuleGroupWaits", reflect.TypeOf((*MockObserver)(nil).RuleGroupWaits), group, w)
+	return &MockObserverRuleGroupWaitsCall{Call: call}
+}
+
+// MockObserverRuleGroupWaitsCall wrap *gomock.Call
+type MockObserverRuleGroupWaitsCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockObserverRuleGroupWaitsCall) Return() *MockObserverRuleGroupWaitsCall {
+	c.Call = c.Call.Return()
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockObserverRuleGroupWaitsCall) Do(f func(rule.Key, rule.Wait)) *MockObserverRuleGroupWaitsCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockObserverRuleGroupWaitsCall) DoAndReturn(f func(rule.Key, rule.Wait)) *MockObserverRuleGroupWaitsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // TaskFailed mocks base method.
 func (m *MockObserver) TaskFailed(action string, err error) {
 	m.ctrl.T.Helper()
@@ -5724,6 +5760,42 @@ func (c *MockRuleObserverEvaluatedCall) Do(f func(rule.GroupStatus)) *MockRuleOb
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockRuleObserverEvaluatedCall) DoAndReturn(f func(rule.GroupStatus)) *MockRuleObserverEvaluatedCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// RuleGroupWaits mocks base method.
+func (m *MockRuleObserver) RuleGroupWaits(group rule.Key, w rule.Wait) {
+	m.ctrl.T.Helper()
+	m.ctrl.Call(m, "RuleGroupWaits", group, w)
+}
+
+// RuleGroupWaits indicates an expected call of RuleGroupWaits.
+func (mr *MockRuleObserverMockRecorder) RuleGroupWaits(group, w any) *MockRuleObserverRuleGroupWaitsCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "RuleGroupWaits", reflect.TypeOf((*MockRuleObserver)(nil).RuleGroupWaits), group, w)
+	return &MockRuleObserverRuleGroupWaitsCall{Call: call}
+}
+
+// MockRuleObserverRuleGroupWaitsCall wrap *gomock.Call
+type MockRuleObserverRuleGroupWaitsCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockRuleObserverRuleGroupWaitsCall) Return() *MockRuleObserverRuleGroupWaitsCall {
+	c.Call = c.Call.Return()
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockRuleObserverRuleGroupWaitsCall) Do(f func(rule.Key, rule.Wait)) *MockRuleObserverRuleGroupWaitsCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockRuleObserverRuleGroupWaitsCall) DoAndReturn(f func(rule.Key, rule.Wait)) *MockRuleObserverRuleGroupWaitsCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -1,7 +1,7 @@
 // The cluster's alerts: what the rules know (Prometheus' API), joined with what routing does (Alertmanager's API).
 
 import { now, request } from "../base/api.js";
-import { duration } from "../base/format.js";
+import { duration, moment } from "../base/format.js";
 import { el } from "../widgets/dom.js";
 import { fetchDelivery } from "./alertdelivery.js";
 
@@ -93,11 +93,24 @@ async function fetchRouting(signal) {
   return { routes: JSON.parse(text), delivery, warning: /"(.*)"/.exec(headers.get("Warning") ?? "")?.[1] };
 }
 
+/**
+ * waitText says what a postponed rule group waits for.
+ * @param {{ selector?: string, deadline?: string, file?: string, group?: string }} wait
+ * @returns {string}
+ */
+export function waitText(wait) {
+  if (wait.deadline === undefined) return `waits for the group ${wait.group} in ${wait.file} to catch up`;
+  const until = moment(Date.parse(wait.deadline));
+  return `waits for the senders of ${wait.selector} to return after an outage, until ${until} at the latest`;
+}
+
 function groupProblems(group) {
   const problems = group.rules.filter((rule) => rule.health === "err")
     .map((rule) => `The rule ${rule.name} fails: ${rule.lastError}`);
   const last = Date.parse(group.lastEvaluation);
-  if (last < 0) {
+  if (group.waitingFor !== undefined) {
+    problems.push(`The rule group ${group.name} ${waitText(group.waitingFor)}.`);
+  } else if (last < 0) {
     problems.push(`The rule group ${group.name} has not been evaluated yet.`);
   } else if (now() - last > Math.max(lateIntervals * group.interval * 1000, lateMin)) {
     problems.push(`The rule group ${group.name} has not been evaluated for ${duration(now() - last)}.`);

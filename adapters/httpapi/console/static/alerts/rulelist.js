@@ -7,7 +7,7 @@ import { reasonOf } from "../widgets/failure.js";
 import { newRuleAddress, ruleAddress, rulesAddress } from "../widgets/rulelinks.js";
 import { fetchDelivery, noReceiverNotice } from "./alertdelivery.js";
 import { countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice } from "./alerthosts.js";
-import { severityBadge } from "./alertlist.js";
+import { severityBadge, waitText } from "./alertlist.js";
 import { apiFolder } from "./rulestore.js";
 import { RuleUpdates, confirmUpdate } from "./ruleupdate.js";
 
@@ -99,7 +99,8 @@ function prepare(group, updates) {
 
 const failingIn = (rules) => rules.filter((rule) => rule.health === "err").length;
 
-function stateOf({ rules, lastEvaluation, interval, idle }) {
+function stateOf({ rules, lastEvaluation, interval, idle, waitingFor }) {
+  if (waitingFor !== undefined) return { rank: 2, kind: "poor", text: "postponed" };
   const last = Date.parse(lastEvaluation);
   if (last < 0) return { rank: 2, kind: "poor", text: "not evaluated yet" };
   if (now() - last > Math.max(late * interval * 1000, 10_000)) {
@@ -143,7 +144,8 @@ class Card {
     this.group = group;
     const last = Date.parse(group.lastEvaluation);
     const timing = [counted(group.rules.length, "rule"), `every ${duration(group.interval * 1000)}`,
-      last > 0 && `last at ${moment(last)}`, last > 0 && `took ${duration(group.evaluationTime * 1000)}`];
+      last > 0 && `last at ${moment(last)}`, last > 0 && `took ${duration(group.evaluationTime * 1000)}`,
+      group.waitingFor !== undefined && waitText(group.waitingFor)];
     update(this.head, el("b", {}, group.name),
       el("span", { class: "soft file" }, group.file, !group.file.startsWith(apiFolder) && " · on disk, read-only"),
       el("span", { class: "soft" }, timing.filter(Boolean).join(" · ")),
