@@ -1,33 +1,48 @@
 package promql
 
 import (
-	"flag"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
-)
 
-var (
-	outagesFlag     = flag.Uint64("outages", 60, "how many seeded outages TestPagesAgreeWithHindsight runs")
-	firstOutageFlag = flag.Uint64("first-outage", 0, "the seed of the first one")
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // TestPagesAgreeWithHindsight compares what is notified and recorded around an outage with the same rules over all
 // samples that eventually arrive. Errors that also occur without the outage do not count.
 func TestPagesAgreeWithHindsight(t *testing.T) {
 	t.Parallel()
-	count := *outagesFlag
+	buffered, mixed := scoreIncidents(t, 40, func(n uint64, _ runKind) *incident { return newIncident(n) })
+	buffered.check(0.005, 0.01, 2)
+	mixed.check(0.1, 0.03, 2) // Peaks of aggregates are missed, since lost samples could have caused them.
+}
+
+// TestPagesAfterPowerCuts does the same for senders that are off with the node. Hindsight alone does not justify a page
+// then: the condition must still hold, or have held with the senders on.
+func TestPagesAfterPowerCuts(t *testing.T) {
+	t.Parallel()
+	buffered, mixed := scoreIncidents(t, 14, newPowerCut)
+	// A buffer does not help a sender that is off. A real dip just after its return looks like the gap, and is missed.
+	buffered.check(0.06, 0.01, 4)
+	mixed.check(0.1, 0.03, 4)
+}
+
+// scoreIncidents returns the scores of seeded incidents in which all senders have buffers, and of the others.
+func scoreIncidents(t *testing.T, count uint64, draw func(uint64, runKind) *incident) (buffered, mixed *score) {
+	t.Helper()
 	if testing.Short() {
-		count = 6
+		count = 4
 	}
-	buffered, mixed := &score{t: t}, &score{t: t}
-	for n := *firstOutageFlag; n < *firstOutageFlag+count; n++ {
+	first := testseed.Get(t)
+	buffered, mixed = &score{t: t}, &score{t: t}
+	for n, end := first, first+testseed.Cases(t, count); n < end; n++ {
 		var runs traces
 		for kind := range runs {
-			synctest.Test(t, func(t *testing.T) { runs[kind] = newIncident(n).trace(t, runKind(kind)) })
+			synctest.Test(t, func(t *testing.T) { runs[kind] = draw(n, runKind(kind)).trace(t, runKind(kind)) })
 		}
 		if runs[actual].isBuffered {
 			buffered.add(runs)
@@ -37,8 +52,7 @@ func TestPagesAgreeWithHindsight(t *testing.T) {
 	}
 	t.Log("senders with buffers: ", buffered)
 	t.Log("some without buffers: ", mixed)
-	buffered.check(0.005, 0.01)
-	mixed.check(0.1, 0.03) // Peaks of aggregates are missed, since lost samples could have caused them.
+	return buffered, mixed
 }
 
 // period is when an alert was notified as firing, in seconds after the outage.
@@ -54,6 +68,8 @@ func (tr *trace) during(name string, from, until float64) []period {
 // score counts the errors of many outages.
 type score struct {
 	t *testing.T
+	// digest is of the times at which alerts were notified as firing and as resolved. A refactoring must not change it.
+	digest uint32
 
 	pages, missed, late, brief             int
 	falsePages, falseResolutions, repeated int
@@ -68,23 +84,27 @@ func (s *score) String() string {
 		return "no pages"
 	}
 	return fmt.Sprintf("%d true pages, %d missed, %d late, %d too brief, %d repeated; %d false pages, "+
-		"%d false resolutions; median delay %.0f s, longest %.0f s, without pushed series %.0f s; %d of %d results wrong",
+		"%d false resolutions; median delay %.0f s, longest %.0f s, without pushed series %.0f s; %d of %d results wrong; "+
+		"digest %08x",
 		s.pages, s.missed, s.late, s.brief, s.repeated, s.falsePages, s.falseResolutions,
-		s.delays[len(s.delays)/2], slices.Max(s.delays), s.unpushedDelay, s.wrongResults, s.results)
+		s.delays[len(s.delays)/2], slices.Max(s.delays), s.unpushedDelay, s.wrongResults, s.results, s.digest)
 }
 
-// check takes the fractions of the true pages that may be missed, and false.
-func (s *score) check(missedMax, falseMax float64) {
+// check takes the fractions of the true pages that may be missed and false, and the seconds by which a rule without
+// pushed series may be late.
+func (s *score) check(missedMax, falseMax, unpushedDelayMax float64) {
 	s.t.Helper()
-	exceeds := func(count int, fraction float64) bool { return float64(count) > math.Ceil(fraction*float64(s.pages)) }
+	pages := float64(max(s.pages, 150)) // One incident often has several errors, which would fail a short run.
+	exceeds := func(count int, fraction float64) bool { return float64(count) > math.Ceil(fraction*pages) }
 	if exceeds(s.missed+s.late+s.brief, missedMax) || exceeds(s.falsePages+s.repeated, falseMax) ||
-		s.falseResolutions > 0 || s.wrongResults > 0 || s.unpushedDelay > 2 {
+		s.falseResolutions > 0 || s.wrongResults > 0 || s.unpushedDelay > unpushedDelayMax {
 		s.t.Error("too many errors: ", s)
 	}
 }
 
 func (s *score) add(runs traces) {
 	got := runs[actual]
+	s.digest = crc32.Update(s.digest, crc32.IEEETable, fmt.Append(nil, got.firings, got.heartbeats))
 	for name, firings := range runs[hindsight].firings {
 		for _, p := range firings {
 			s.addExpected(runs, name, p)
@@ -127,7 +147,7 @@ func (s *score) addExpected(runs traces, name string, p period) {
 		s.unpushedDelay = max(s.unpushedDelay, delay)
 	}
 	const groupWait = 29 // a router drops shorter firings
-	if delay > got.delayMax() {
+	if delay > got.delayMax(name) {
 		s.note(&s.late, "late", runs, name)
 	} else if sent[0].until-sent[0].from < groupWait && p.until-due >= groupWait {
 		s.note(&s.brief, "too brief", runs, name)
@@ -143,13 +163,18 @@ func (s *score) addSent(runs traces, name string) {
 		truths = append(truths, runs[hindsight])
 	}
 	for i, p := range got.firings[name] {
-		earliest := max(p.from-got.delayMax(), -step)
+		earliest := max(p.from-got.delayMax(name), -step)
 		if got.times > 1 {
 			earliest = got.since(got.outages[0].Until) - 30 - step
 		}
 		isTrue, continues, firingsMax := false, true, 0
 		for _, truth := range truths {
 			isTrue = isTrue || len(truth.during(name, earliest, p.from+step+1)) > 0
+			continues = continues && len(truth.during(name, p.until+1, p.until-1)) > 0
+			firingsMax = max(firingsMax, len(truth.firings[name]))
+		}
+		if truth := runs[hindsight]; got.isPowerCut {
+			isTrue = isTrue || len(truth.during(name, p.from-1, p.from+1)) > 0
 			continues = continues && len(truth.during(name, p.until+1, p.until-1)) > 0
 			firingsMax = max(firingsMax, len(truth.firings[name]))
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,10 @@ type incident struct {
 	dead       []string
 	peaks      map[string][2]time.Time // by host, or by what peaks on all hosts
 	outages    []senders.Outage
+	// isPowerCut is set if the senders are off with the node.
+	isPowerCut bool
+	// heavyTime is how long the recording group takes for an overdue evaluation, and catchUp for all of them.
+	heavyTime, catchUp time.Duration
 
 	start, from, until, end time.Time
 }
@@ -59,8 +64,14 @@ func (c *incident) between(least, most int) time.Duration {
 // since returns the seconds since the end of the outage.
 func (c *incident) since(at time.Time) float64 { return at.Sub(c.until).Seconds() }
 
-// delayMax returns the seconds by which a page may be delayed.
-func (c *incident) delayMax() float64 { return (grace + c.interval).Seconds() + 5 }
+// delayMax returns the seconds by which the page of an alert may be delayed.
+func (c *incident) delayMax(name string) float64 {
+	delay := grace + c.interval + 5*time.Second
+	if strings.HasPrefix(name, "Other") {
+		delay += c.catchUp
+	}
+	return delay.Seconds()
+}
 
 func (c *incident) setGroups() {
 	const traffic = `sum(rate(requests_total[1m]))`
@@ -135,6 +146,17 @@ func (c *incident) setPeaks() {
 }
 
 func (c *incident) valuesOf(sample senders.Sample) map[string]float64 {
+	v := c.valuesAt(sample)
+	if c.isPowerCut { // Counters begin at zero.
+		first := c.valuesAt(senders.Sample{Host: sample.Host, At: sample.Host.Joins})
+		v["requests_total"] -= first["requests_total"]
+		v["errors_total"] -= first["errors_total"]
+	}
+	return v
+}
+
+func (c *incident) valuesAt(sample senders.Sample) map[string]float64 {
+	name := strings.TrimSuffix(sample.Host.Name, "c")
 	in := func(name string) float64 {
 		if p := c.peaks[name]; sample.At.After(p[0]) && sample.At.Before(p[1]) {
 			return 1
@@ -146,10 +168,10 @@ func (c *incident) valuesOf(sample senders.Sample) map[string]float64 {
 		return max(0, min(sample.At.Sub(p[0]), p[1].Sub(p[0])).Seconds())
 	}
 	v := map[string]float64{
-		"heat": 100 * in(sample.Host.Name), "load": 10 + 30*in("load"),
+		"heat": 100 * in(name), "load": 10 + 30*in("load"),
 		"requests_total": 10*sample.At.Sub(c.start).Seconds() - 9*spent("dip"), "errors_total": 3 * spent("errors"),
 	}
-	if sample.Host.Name == "h2" { // unlike the fleet's average
+	if name == "h2" { // unlike the fleet's average
 		v["load"] += 30
 		v["errors_total"] += v["requests_total"] / 4
 	}
@@ -182,6 +204,7 @@ func (c *incident) trace(t *testing.T, kind runKind) *trace {
 	tr := &trace{incident: c, firings: map[string][]period{}}
 	s := newSite(t, c.groups...)
 	s.queryTime = 5 * time.Millisecond
+	s.catchUpTime = map[string]time.Duration{heavyExpression: c.heavyTime}
 	s.valuesOf = c.valuesOf
 	s.onNotify = tr.notify
 	if kind == actual || kind == hindsight {
@@ -199,8 +222,15 @@ func (c *incident) trace(t *testing.T, kind runKind) *trace {
 	} else {
 		c.run(s, nil, c.end)
 	}
-	for at := c.groups[1].Next(c.from); at.Before(c.until.Add(grace)); at = c.groups[1].Next(at) {
+	first := c.from
+	if c.isPowerCut && c.length >= referenceStopMax { // The runs differ in the length of the stop.
+		first = c.until.Add(-time.Minute)
+	}
+	for at := c.groups[1].Next(first); at.Before(c.until.Add(grace)); at = c.groups[1].Next(at) {
 		tr.recorded = append(tr.recorded, s.valueAt(`sum(other:traffic)`, at))
+		if c.isPowerCut {
+			tr.recorded = append(tr.recorded, s.valueAt(`sum(chained:traffic)`, at))
+		}
 	}
 	return tr
 }

@@ -36,8 +36,18 @@ var releaseFlag = flag.String("release", "", "the binary of the last release, wh
 
 func TestMain(m *testing.M) {
 	tier.SlowSuite(
-		"TestRandomQueriesAgreeWithPrometheus", "TestLargeRangesAreSliced", "TestPagesAgreeWithHindsight",
-		"TestWaitingLosesNoPage", "TestScrapedAlertsDoNotWait",
+		"TestRandomQueriesAgreeWithPrometheus",
+		"TestLargeRangesAreSliced",
+		"TestPagesAgreeWithHindsight",
+		"TestWaitingLosesNoPage",
+		"TestScrapedAlertsDoNotWait",
+		"TestRebootWithNewLabels",
+		"TestCatchUpFollowsTheGroupThatItReads",
+		"TestOnlyAGroupThatGainsIsAwaited",
+		"TestGroupsThatReadEachOtherCatchUp",
+		"TestScrapedResultsOfAPostponedGroupAreRead",
+		"TestLatePeakSurvivesTheWaitForAGroup",
+		"TestLongCatchUpOfALaneLeavesTimeForNotifications",
 	)
 	os.Exit(nodetest.Run(m))
 }

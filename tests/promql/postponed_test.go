@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"flag"
 	"fmt"
 	"reflect"
 	"testing"
@@ -15,7 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/senders"
 )
 
-var hostsFlag = flag.Int("hosts", 6, "the size of the fleet in TestWaitingLosesNoPage")
+// waitingHosts is the size of the fleet in TestWaitingLosesNoPage.
+const waitingHosts = 6
 
 // TestWaitingLosesNoPage has a host that dies as an outage begins, and a peak on all others while they wait for it.
 func TestWaitingLosesNoPage(t *testing.T) {
@@ -57,7 +57,7 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 		{Alert: "Failed", Expression: `sum(count_over_time(failures[30s])) > 0`},
 		{Alert: "Average", Expression: `avg(heat) > 50`},
 		{Alert: "Hot", Expression: `heat{host="first"} > 50`},
-		{Alert: "Few", Expression: fmt.Sprint(`(hosts or vector(0)) < `, *hostsFlag-1)},
+		{Alert: "Few", Expression: fmt.Sprint(`(hosts or vector(0)) < `, waitingHosts-1)},
 	}}
 	other := rule.Group{File: "f", Name: "other", Interval: g.Interval, Rules: []rule.Rule{
 		{Record: "hosts", Expression: `count(present_over_time(heat{host!="dies"}[30s]))`},
@@ -67,7 +67,7 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 	from := g.Slot(start.Add(4 * time.Minute)).Add(2 * time.Second)
 	until := from.Add(length)
 	end := until.Add(4 * time.Minute)
-	fleet := senders.New(1, start, *hostsFlag, senders.Telegraf)
+	fleet := senders.New(1, start, waitingHosts, senders.Telegraf)
 	fleet.Outages = []senders.Outage{{From: from, Until: until}}
 	fleet.Hosts[0].Name, fleet.Hosts[0].Leaves = "dies", from
 	fleet.Hosts[1].Name, fleet.Hosts[1].Backoff = "first", 0
@@ -101,8 +101,8 @@ func checkWaiting(t *testing.T, length time.Duration, disrupt func(s *site, unti
 		"Silent dies": caughtUp, "Average": caughtUp, "Failed": caughtUp, "Hot first": until.Add(50 * time.Second),
 	}, until)
 	for at := other.Next(from); at.Before(end); at = other.Next(at) {
-		if got := s.valueAt("sum(hosts)", at); got != float64(*hostsFlag-1) {
-			t.Errorf("%v hosts are recorded %v after the outage, want %d", got, at.Sub(until), *hostsFlag-1)
+		if got := s.valueAt("sum(hosts)", at); got != float64(waitingHosts-1) {
+			t.Errorf("%v hosts are recorded %v after the outage, want %d", got, at.Sub(until), waitingHosts-1)
 		}
 	}
 }
