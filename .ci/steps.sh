@@ -115,6 +115,7 @@ containers() {
 
 # vulnerabilities runs make vulncheck, which also succeeds when it could not check anything.
 vulnerabilities() {
+	mkdir -p bin
 	step "vulnerabilities" bash -o pipefail -c 'make vulncheck | tee bin/vulncheck.log'
 	if grep -q SKIPPED bin/vulncheck.log; then
 		unset 'results[-1]'

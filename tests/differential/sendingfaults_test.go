@@ -46,7 +46,7 @@ type sendingRun struct {
 func TestSendingUnderFaults(t *testing.T) {
 	needReference(t)
 	if *sendForFlag == 0 {
-		t.Skip("a soak test: run it with -send-for 30m")
+		t.Skip("needs -send-for: DESIGN.md has the command")
 	}
 	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))

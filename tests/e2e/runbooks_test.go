@@ -36,7 +36,7 @@ const (
 type runbook struct {
 	follow      func(*production) // brings the situation about, and types the procedure
 	isSingle    bool              // it begins with one node instead of three
-	isQuick     bool              // it runs without -runbooks
+	isQuick     bool              // it runs without LONG=1
 	fromRelease bool
 }
 

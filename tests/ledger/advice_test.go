@@ -99,11 +99,11 @@ func TestOtherTagsConserveMoney(t *testing.T) {
 		other := pick(l.random, []string{"--tag", "id"}, []string{"--tag", "id", "--tag", "customer", "--replace"})
 		commands := s.imports(content, cli.ExitUsage, slices.Concat(flags, other)...)
 		if len(commands) != 2 {
-			t.Errorf("-seed %d: printed %q, want the stored tags and the further one", seed, commands)
+			t.Errorf("seed %d: printed %q, want the stored tags and the further one", seed, commands)
 		}
 		for _, c := range commands {
 			if code, stderr := s.follow(c); code != cli.ExitOK || !maps.Equal(s.totals(name), l.totals()) {
-				t.Errorf("-seed %d: %s has changed the totals, or failed\n%s", seed, c.line, stderr)
+				t.Errorf("seed %d: %s has changed the totals, or failed\n%s", seed, c.line, stderr)
 			}
 		}
 	}
