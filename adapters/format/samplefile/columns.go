@@ -220,8 +220,10 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 		c.findSkipped(stats, o)
 		c.warnOfValues(stats, o)
 		c.warnOfUnits(stats, o)
-		c.warnOfMidnight(stats, o, l.rows)
-		if err := c.checkClockTag(stats, o); err != nil {
+		if err := c.checkMidnight(stats, o, l.rows); err != nil {
+			return err
+		}
+		if err := c.checkEarlierMidnight(stats, o); err != nil {
 			return err
 		}
 		return c.checkTimeColumn(stats, o, l.rows)

@@ -124,6 +124,7 @@ func TestDoubts(t *testing.T) {
 	f(plain, log("Time", "07:00", "24:00", "18:75"), "Date,Time/v/")
 	for _, cells := range [][]string{
 		{"22:10", "25:30", "23:45"},
+		{"21:30", "DNF", "23:10"},
 		{"1:02.5", "59.8", "1:01.0"},
 		{"17h50", "18h00"},
 		{"5 pm", "6 pm"},
@@ -135,7 +136,7 @@ func TestDoubts(t *testing.T) {
 	f(plain, log("Time", "17.50", "18.05"), "Date/Time,v/ warn --time Date")
 	f(samplefile.Options{Values: []string{"v"}}, log("Time", "17.50", "18.05"), "Date/v/ warn --time Date")
 	f(plain, log("Hour", "22", "23", "230"), "Date/v/Hour warn --time Date")
-	f(plain, log("RTC", "16:8:36", "16:9:6", "16:10:36"), "Date/v/RTC warn --time Date,RTC")
+	f(plain, log("RTC", "16:8:36", "16:9:6", "16:10:36"), "Date/v/RTC warn --time Date,RTC --tag  --value v")
 	f(plain, log("Sampled", "07:00", "17.50", "18:00"), "Date/v/Sampled warn --time Date")
 	f(samplefile.Options{Times: []string{"Date"}}, log("Time", "17h50", "18h00"), "Date/v/Time")
 	f(plain, log("From", "Rome", "Berlin"), "Date/v/From")
@@ -144,8 +145,24 @@ func TestDoubts(t *testing.T) {
 	f(plain, log("Duration", "22:10", "25:30", "23:45"), "Date/v/Duration")
 	f(plain, log("Time", "", ""), "Date/v/")
 	f(plain, "Date,Time,v|2025-11-27 10:30,17h50,1.5", "Date/v/Time")
+	f(plain, log("ObsTime", "08.10", "17.50"), "Date/ObsTime,v/ warn --time Date")
+	f(plain, log("Heure locale", "08h10", "17h50"), "Date/v/Heure locale warn --time Date")
+	f(plain, log("Time EST", "0810", "1750"), "Date/v/Time EST warn --time Date")
+	f(plain, log("Response Time", "12.35", "8.71", "130.2"), "Date/Response Time,v/")
+	f(plain, log("Screen Time", "95", "240", "181"), "Date/v/Screen Time")
+	f(plain, log("Timezone", "a", "b"), "Date/v/Timezone")
+	grown := plain
+	grown.TagsOf = func(name string) ([]string, bool) { return nil, name == "m" }
+	f(grown, log("Time", "07:00", "08:00"), "Date,Time/v/")
+	f(grown, log("Time", "07:00", "08:00", "27:50"), "stop --time Date")
+	f(grown, log("Time UTC", "07:00", "08:00", "17.50"), "stop --time Date")
+	grown.TagsOf = func(string) ([]string, bool) { return nil, true }
+	f(grown, log("Time", "07:00", "08:00"), `Date,Time/v/ warn: an earlier import has stored "Time" as a metric, `+
+		"with its rows at midnight, so rows that this file repeats count twice. Delete the samples of all such files "+
+		"with rm, and then import them again")
 	tagged := plain
 	tagged.TagsOf = func(string) ([]string, bool) { return []string{"Time"}, true }
+	f(tagged, log("Time", "22:10", "23:45", "25:30"), "Date/v/Time warn --time Date")
 	f(tagged, log("Time", "16:8:36", "16:9:6"), "stop --time Date,Time")
 	f(tagged, log("Time", "16:08:36", "16:09:06"), `Date,Time/v/ warn: an earlier import has stored "Time" as a tag, `+
 		"with its rows at midnight, so rows that this file repeats count twice. Delete the samples of all such files "+
