@@ -2,9 +2,12 @@ package httpapi
 
 import (
 	"net/http"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/influx"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -20,10 +23,19 @@ const writePaths = "; writes go to /write or /api/v2/write (line protocol), /api
 // queryInPath matches a query that a client has joined or escaped wrongly. It may have a password.
 var queryInPath = regexp.MustCompile(`(?i)(&|%3F|%26).*`)
 
-// explainWrongPath completes the error for a request that no endpoint serves. A POST with a valid token may be a write,
-// also if its path happens to match another route, as /metrics/write does. It is counted without a route.
+// senderChecks are the ends of the paths that InfluxDB clients request before they write. Some then give up.
+var senderChecks = []string{"ping", "health", "ready", "query", "orgs"}
+
+// maybeSends reports whether a request may be a write, or the check before one.
+func maybeSends(r *http.Request) bool {
+	return r.Method == http.MethodPost ||
+		(r.Method == http.MethodGet && !isBearer(r) && slices.Contains(senderChecks, path.Base(r.URL.Path)))
+}
+
+// explainWrongPath completes the error for a writer's request that no endpoint serves. It may be a write also if its
+// path happens to match another route, as /metrics/write does, and is then counted without a route.
 func explainWrongPath(x *response.Exchange, r *http.Request, err error) error {
-	if !x.Authenticated || r.Method != http.MethodPost {
+	if !x.Authenticated || !x.Caller.May(access.Write) || !maybeSends(r) {
 		return err
 	}
 	x.Route = routeNone
@@ -36,7 +48,7 @@ func explainWrongPath(x *response.Exchange, r *http.Request, err error) error {
 
 // isMisdirected reports whether a request may be a write to a wrong path. Scanners have no token.
 func isMisdirected(x *response.Exchange, r *http.Request) bool {
-	return x.Authenticated && x.Route == routeNone && r.Method == http.MethodPost
+	return x.Authenticated && x.Route == routeNone && maybeSends(r)
 }
 
 // wrongPath returns the path of a misdirected write for the log, URL-escaped, and "" for other requests.
@@ -44,6 +56,6 @@ func wrongPath(x *response.Exchange, r *http.Request) string {
 	if !isMisdirected(x, r) {
 		return ""
 	}
-	path := r.URL.EscapedPath()
-	return strings.Clone(queryInPath.ReplaceAllString(path[:min(len(path), loggedPathBytesMax)], ""))
+	escaped := r.URL.EscapedPath()
+	return strings.Clone(queryInPath.ReplaceAllString(escaped[:min(len(escaped), loggedPathBytesMax)], ""))
 }

@@ -48,6 +48,23 @@ func TestWrongPathDoesNotBlameTheToken(t *testing.T) {
 	}
 }
 
+func TestOnlySendersAreMisdirected(t *testing.T) {
+	f := func(method, target, authorization string, want bool) {
+		t.Helper()
+		rg := newRig(t, scoped(t))
+		w := rg.do(request(method, target, "", "Authorization", authorization))
+		if strings.Contains(w.Body.String(), "writes go to") != want ||
+			strings.Contains(rg.log.String(), `"sender"`) != want {
+			t.Errorf("%s %s: %s, logged %s, want misdirected=%v", method, target, w.Body, rg.log, want)
+		}
+	}
+	f("GET", "/write/ping?verbose=true", basic("writer-token"), true)
+	f("GET", "/api/v2/write/health", "Token writer-token", true)
+	f("GET", "/api/v2/buckets/1", "Token writer-token", false)
+	f("GET", "/wrong/api/v1/query", "Bearer both-token", false)
+	f("POST", "/aggregate", "Bearer reader-token", false)
+}
+
 func TestStrangersLearnNoPaths(t *testing.T) {
 	heard := &recordingObserver{}
 	rg := newRig(t, func(c *Config) { c.Observer = heard })
