@@ -279,6 +279,10 @@ func (r random) top() string {
 	if r.IntN(3) == 0 { // The engine has these series in any order, so it keeps any of equal ones.
 		of, around = r.one("level % 2 * 0", "(level % 3) ^ 0.5", "topk(9, level)"), r.one("count(%s)", "min(%s)")
 	}
+	// The function makes two series of level equal, and the engine merges those in a map, which shuffles all series.
+	if strings.HasPrefix(of, "count_over_time") && strings.HasPrefix(around, "%s") {
+		around = "min(" + around + ")"
+	}
 	grouping := r.one("", "", "by (dc)", "by (rack, dc)", "without (host)", "by (__name__)", "without ()")
 	text := fmt.Sprintf("%s %s (%s, %s)", r.one("topk", "bottomk"), grouping,
 		r.one("1", "2", "3", "5", "2.5", "0", "100", "NaN", "(4)", "time() % 3"), of)

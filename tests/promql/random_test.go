@@ -33,6 +33,9 @@ const (
 	tolerance = 1e-11
 )
 
+// seedOfShuffledTie draws a bottomk of equal counts, whose series the engine has in any order.
+const seedOfShuffledTie = 70042
+
 // Reserve implements inbound.Queries: there is always enough.
 func (s *store) Reserve(context.Context) (aggregate.MemoryBudget, func(), error) {
 	return outbound.NewMemoryScope(nil), func() {}, nil
@@ -41,7 +44,7 @@ func (s *store) Reserve(context.Context) (aggregate.MemoryBudget, func(), error)
 // TestPushedQueriesAgree runs random queries over random samples twice: once entirely in the engine, and once with
 // aggregations pushed down to package rangefunc.
 func TestPushedQueriesAgree(t *testing.T) {
-	for _, seed := range testseed.Range(t, randomStores) {
+	for _, seed := range append(testseed.Range(t, randomStores), seedOfShuffledTie) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			r := random{Rand: rand.New(rand.NewPCG(seed, 1))}
 			s := openStore(t)
