@@ -82,8 +82,8 @@ run: build ## build and start a single node on :8080 with its data in ./data; PO
 	@exec ./bin/raftmetrics
 
 TEST = tests/go-test.sh
-# Many packages wait more than they compute, so several run at once, and the slowest starts first.
-PACKAGES ?= ./tests/cluster ./...
+# Many packages wait more than they compute, so several run at once. The slowest are in tests, and start first.
+PACKAGES ?= ./tests/... ./...
 .PHONY: test
 test: ## run the quick tests, including one for each guarantee, and name those that are skipped; PACKAGES=./domain/... selects some
 	@$(TEST) -short -p 5 -parallel 4 -timeout 30m $(PACKAGES)
