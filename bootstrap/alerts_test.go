@@ -36,6 +36,7 @@ var causes = map[string]map[string]float64{
 	"RaftMetricsShardWithoutLeader": {`raftmetrics_shard_serving{shard="meta"}`: 0},
 	"RaftMetricsDiskFull":           {`raftmetrics_disk_free_bytes`: 1 << 20},
 	"RaftMetricsDiskFailed":         {`raftmetrics_disk_failed{node="node-1"}`: 1},
+	"RaftMetricsStepOverdue":        {`raftmetrics_step_overdue_seconds{node="another",step="apply"}`: 25},
 	"RaftMetricsServerErrors": {
 		`raftmetrics_http_requests_total{code="disk_full",method="POST",route="/metrics",status="507"}`: 1e6,
 	},
@@ -295,7 +296,7 @@ func writeAlertTests(t *testing.T, series map[string]float64, alerts []string) s
 			fmt.Fprintf(&b, "  - series: '%s'\n    values: '%s'\n", ofTarget(name), values(value, until, hours))
 		}
 		for changed, to := range changes {
-			if changed == `raftmetrics_build_info{version="another"}` { // of a second node
+			if strings.Contains(changed, "another") { // of a second node
 				fmt.Fprintf(&b, "  - series: '%s'\n    values: '%s'\n", ofTarget(changed), values(to, to, hours))
 			}
 		}

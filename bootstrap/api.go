@@ -212,7 +212,7 @@ func (m *member) buildSchedule(maker *backup.Maker) {
 	}
 	m.schedule = backup.NewSchedule(backup.ScheduleConfig{
 		Source: maker, Observer: n.events, Every: c.BackupEvery, Keep: c.BackupKeep, Clock: n.clock, Timer: n.clock,
-		Store: store, Folder: m.backupFolder(owner), Incremental: c.BackupIncremental,
+		Store: store, Folder: m.backupFolder(owner), Incremental: c.BackupIncremental, Watchdog: n.loops,
 	})
 	n.metrics.Watch(telemetry.BackupLastSuccess, func() float64 {
 		if at := m.schedule.Newest(); !at.IsZero() {

@@ -26,6 +26,7 @@ func (m *member) buildArchive() {
 		Nodes:  archive.LiveNodes{Self: n.self().ID(), Peers: m.members},
 		Stores: n.config.ObjectStores(), Files: n.parquet, Time: m.timekeeper, Replies: m.replies,
 		Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events, Prober: n.config.ObjectStores(),
+		Watchdog: n.loops,
 	}
 	m.archiver, m.archive = archive.NewArchiver(c), archive.NewAdmin(c)
 	m.scrubber = archive.NewScrubber(c, n.config.ScrubPeriod)

@@ -3,7 +3,6 @@ package bootstrap
 import (
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/domain/ownership"
 )
 
 // buildDiskMonitor builds the task that detects a slow disk on this node.
@@ -17,5 +16,6 @@ func (m *member) buildDiskMonitor() {
 
 // IsImpaired implements route.Disks by the tracker, which is built after the routes that need this.
 func (m *member) IsImpaired(id cluster.NodeID) bool {
-	return m.owners.DiskState(id) == ownership.DiskFailed || m.owners.IsFlushBlocked(id)
+	view := m.owners.View()
+	return view.IsImpaired(id) || view.IsHung(id) || view.IsFlushBlocked(id)
 }

@@ -25,6 +25,7 @@ func (m *member) registerMetrics() {
 	t.WatchCluster(m.node.config.NodeID, m.heartbeat)
 	t.Watch(telemetry.HostsOutsideCluster, func() float64 { return float64(len(m.recruiter.Outsiders())) })
 	t.WatchFailedDisks(m.owners.View)
+	t.WatchOverdueSteps(m.owners.View)
 	t.WatchLimits(m.node.config.SeriesLimits(), m.replication, m.storage.shards, m.machine.KeysUsed)
 	t.Watch(telemetry.MemtableLimit, func() float64 { return float64(m.storage.memtableBytesMax) })
 	t.Watch(telemetry.MemoryLimit, func() float64 { return float64(m.health.MemoryBytes) })

@@ -113,6 +113,7 @@ func (m *member) buildMonitoring() (err error) {
 		Ownership: m.owners, Recorder: m.outgoingResults(m.ownRecorder()), Deleter: m.writer,
 		Queries: m.queries.For(workload.State), Notifier: mon.feed,
 		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
+		Watchdog: n.loops,
 	})
 	mon.backfiller = backfill.New(backfill.Config{
 		Files: m.ruleFiles, Registry: n.registry, Engine: m.newRuleEngine(setup, workload.Clients),
@@ -174,7 +175,7 @@ func (m *member) newScraper(setup *promconfig.Source) (*scrape.Scraper, error) {
 		Node: n.self().ID().String(), Setup: setup, Ownership: m.owners, Cluster: m.view, Clock: m.clock,
 		Storage: storage, History: scrape.NewHistory(m.queries.For(workload.State), n.registry),
 		Nodes:          m.clusterNodes(),
-		SeriesBytesMax: seriesBytes, Logger: n.slogger(),
+		SeriesBytesMax: seriesBytes, Logger: n.slogger(), Watchdog: n.loops,
 		ReserveBody: func(cut func()) (scrape.BodyReservation, bool) { return bodies.Admit(0, cut) },
 	}), nil
 }

@@ -68,7 +68,10 @@ func (m *member) showMonitoring() {
 
 // runOwnership exchanges the status of monitoring with the other nodes until ctx ends.
 func (m *member) runOwnership(ctx context.Context) error {
-	return m.owners.Run(ctx, localStatus{m.node, m.monitoring, m.diskMonitor, m.flushes, m.replicas})
+	return m.owners.Run(
+		ctx,
+		localStatus{m.node, m.monitoring, m.diskMonitor, m.newHangMonitor(), m.flushes, m.replicas},
+	)
 }
 
 // localStatus implements owners.Local.
@@ -76,6 +79,7 @@ type localStatus struct {
 	node    *Node
 	monitor *monitor
 	disk    *health.DiskMonitor
+	hangs   *health.HangMonitor
 	flushes health.Flushes
 	damage  health.Damage
 }
@@ -106,6 +110,7 @@ func (l localStatus) Status() ownership.Status {
 	s.FailingIntegrations = l.monitor.routing.FailingIntegrations()
 	s.InFlight = l.monitor.notifying.inFlight.IDs()
 	s.RouterFailover = true
+	s.Steps, s.Resigned = l.hangs.Observe()
 	s.Problems = n.health.Degradations()
 	for _, group := range l.damage.Corrupt() {
 		if !group.Meta {

@@ -35,6 +35,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // memberDrainWait is how long a stopping cluster member keeps serving while it reports that it is not ready, so that
@@ -61,6 +62,8 @@ type Node struct {
 	listener       net.Listener
 	health         *health.Reporter
 	inspector      *health.Inspector
+	watchdog       *health.Watchdog
+	loops          progress.Watchdog // the watchdog as loops see it
 	server         *httpapi.Server
 	postgres       *postgres.Server
 	sqlListener    net.Listener // nil without POSTGRES_PORT
@@ -98,6 +101,7 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 	n.disk = &health.Disk{ReservedBytes: duckdb.DiskFreeBytesMinDefault, Clock: n.clock}
 	n.events = logging.Observer{Logger: logger, Clock: n.clock, BackupDir: c.BackupDir}
 	n.health = health.New(health.Node{ID: c.NodeID, Role: c.Role().String(), Version: release()}, n.clock)
+	n.buildWatchdog()
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.close.run())

@@ -116,7 +116,10 @@ func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	beat := notify.HeartbeatConfig{
 		Ownership: m.owners, Rules: m.monitors, Configuration: monitoringConfiguration{m},
 		Senders: []notify.DeliveryChecker{
-			parts.notifier, routing.DeliveryCheck{Owners: m.owners}, pagerCheck{m.monitoring},
+			parts.notifier,
+			routing.DeliveryCheck{Owners: m.owners},
+			pagerCheck{m.monitoring},
+			health.HangCheck{Reports: m.owners},
 		},
 		Clock: n.clock, Timer: n.clock, Observer: n.events,
 	}

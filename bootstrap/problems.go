@@ -108,7 +108,7 @@ func (m *member) buildHealth() {
 		SeriesCache: m.node.series, MemoryBytes: m.node.config.Memory.Machine,
 		RepairAfter: c.RepairAfter, MemtableBytesMax: m.storage.memtableBytesMax,
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
-		Reports: m.owners, LogTailDiscarded: m.storage.log.TailDiscarded(),
+		Reports: m.owners, Steps: m.node.watchdog, LogTailDiscarded: m.storage.log.TailDiscarded(),
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
 		Files:            m.storage.files(),
 		Self:             m.node.self().ID(),

@@ -43,19 +43,20 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 	fetcher := stream.NewSnapshotFetcher(dialFor(m.peers, link.Snapshot))
 	single := n.config.Role() == cluster.Embedded
 	m.flushes = health.Flushes{
-		Failures: &m.flushFailures, Storage: m.storage.shards, MemtableBytesMax: m.storage.memtableBytesMax,
+		Failures: &m.flushFailures, Steps: n.watchdog,
+		Storage: m.storage.shards, MemtableBytesMax: m.storage.memtableBytesMax,
 	}
 	m.replicas, err = replicas.New(replicas.Config{
 		Raft: multiraft.Config{
 			Clock: n.clock, Timer: n.clock, Entropy: system.Entropy{},
-			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger,
+			Transport: bridge, Observer: n.metrics.Replication(), Logger: n.logger, Watchdog: n.loops,
 			Limits:           multiraft.LimitsFor(m.view.State().Blueprint().Shards.Count()),
 			RetainedBytesMax: func() uint64 { return m.storage.log.RetentionLimit(uint64(n.config.LogRetention)) },
 			DiskShort:        n.disk.IsShort,
 			OutOfMemory:      m.flushes.IsOutOfMemory,
-			DiskFailed: func(id multiraft.GroupID, replica uint64) bool {
+			Impaired: func(id multiraft.GroupID, replica uint64) bool {
 				node, _ := bridge.locate(id, replica)
-				return m.owners.DiskState(node) == ownership.DiskFailed
+				return m.owners.View().IsImpaired(node)
 			},
 		},
 		Log: m.storage.log, Storage: shards, Machine: m.machine, Meta: n.identity,
@@ -78,7 +79,7 @@ func (m *member) buildReplication(bridge *raftBridge) (err error) {
 		Flusher:   m.flushFailures.Flusher(n.metrics.Flusher(shards)),
 		Compactor: m.compactionFailures.Compactor(n.metrics.Compactor(shards)),
 		Short:     m.storage.memoryShort(), AgeMax: n.config.FlushEvery,
-		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events,
+		Clock: n.clock, Timer: n.clock.Beat(), Observer: n.events, Watchdog: n.loops,
 	})
 	return nil
 }

@@ -55,7 +55,7 @@ func (m *member) buildRouting(mon *monitor) {
 	c := routing.Config{
 		Node: n.self().ID().String(), Router: mon.router, Store: mon.notifying.store, Owners: m.owners,
 		Peers: m.members, Silences: m.silences, Decorator: decorator, Clock: m.clock, Timer: n.clock,
-		Observer: n.events, InFlight: mon.notifying.inFlight,
+		Observer: n.events, InFlight: mon.notifying.inFlight, Watchdog: n.loops,
 	}
 	if n.config.Role() != cluster.Embedded {
 		c.Handover = owners.Handover

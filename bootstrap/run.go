@@ -17,8 +17,7 @@ const transferTimeout = 3 * time.Second
 // shutdownMax ends before the 60 seconds after which the systemd unit and the Kubernetes manifest kill a node.
 const shutdownMax = 55 * time.Second
 
-var errShutdownHangs = fmt.Errorf("the shutdown did not finish in %v, so check the disk; no acknowledged write is lost",
-	shutdownMax)
+var errShutdownHangs = fmt.Errorf("the shutdown did not finish in %v", shutdownMax)
 
 // Run serves until ctx ends or a task fails. Then it stops the tasks in order and closes everything. It returns nil
 // after a graceful shutdown. If the data directory was replaced it stops nothing, and the process must exit.
@@ -37,6 +36,8 @@ func (n *Node) Run(ctx context.Context) error {
 		startTask(ctx, "quarantine", n.quarantine.Run, fail),
 		startTask(ctx, "membership", n.runMember, fail),
 		startTask(ctx, "problems", n.watchProblems, fail),
+		startTask(ctx, "hangs", n.watchHangs, fail),
+		startTask(ctx, "watchdog", n.watchdog.Run, fail),
 		startTask(ctx, "reload", func(ctx context.Context) error { return n.reloader.Run(ctx, n.clock.Beat()) }, fail),
 		startTask(ctx, "memory", system.NewReleaser(n.clock, n.clock.Beat()).Run, fail),
 		startTask(ctx, "lending", func(ctx context.Context) error { return n.lender.Run(ctx, n.clock.Beat()) }, fail),
@@ -49,7 +50,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.health.Stopping()
 	n.logger.Info().AnErr("cause", failure).Msg("stopping")
-	err := errors.Join(failure, awaitShutdown(func() error {
+	err := errors.Join(failure, n.explainHang(awaitShutdown(func() error {
 		if failure == nil {
 			n.transferLeadership(ctx)
 		}
@@ -58,7 +59,7 @@ func (n *Node) Run(ctx context.Context) error {
 			errs = append(errs, t.stop())
 		}
 		return errors.Join(append(errs, n.links.Close(), n.close.run())...)
-	}))
+	})))
 	if replaced := n.directoryReplaced(); replaced != nil {
 		err = replaced // the cause of whatever has failed during the shutdown
 	}
@@ -66,7 +67,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// awaitShutdown runs stop for at most shutdownMax. Nothing interrupts a stalled fsync, so the process must then exit.
+// awaitShutdown runs stop for at most shutdownMax. Nothing interrupts a call that hangs, so the process must then exit.
 func awaitShutdown(stop func() error) error {
 	stopped := make(chan error, 1)
 	go func() { stopped <- stop() }()
@@ -76,6 +77,19 @@ func awaitShutdown(stop func() error) error {
 	case <-time.After(shutdownMax):
 		return errShutdownHangs
 	}
+}
+
+// explainHang adds to the error of a shutdown that timed out what it waited for, and returns any other as it is.
+func (n *Node) explainHang(err error) error {
+	if !errors.Is(err, errShutdownHangs) {
+		return err
+	}
+	if overdue := n.watchdog.Late().Overdue(); len(overdue) > 0 {
+		err = fmt.Errorf("%w, because %v", err, overdue[0])
+	} else {
+		n.events.LogStacks()
+	}
+	return fmt.Errorf("%w; no acknowledged write is lost, and the log has the stacks of the goroutines", err)
 }
 
 // awaitStop waits until ctx ends, the cluster removes the node or the Raft log fails. It returns the failure that stops

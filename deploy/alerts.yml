@@ -144,6 +144,12 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.node }} has stalled or is much slower than the others, which have taken over its work"
           runbook: docs/reference/alerts.md#raftmetricsdiskfailed
+      - alert: RaftMetricsStepOverdue
+        expr: max by (node, step) (raftmetrics_step_overdue_seconds)
+        labels: {severity: critical}
+        annotations:
+          summary: "the step {{ $labels.step }} on {{ $labels.node }} has made no progress for {{ $value | humanizeDuration }}: restart that node"
+          runbook: docs/reference/alerts.md#raftmetricsstepoverdue
       - alert: RaftMetricsReplicaBehind
         expr: raftmetrics_shard_committed_index - raftmetrics_shard_applied_index > 1000
         for: 5m

@@ -34,6 +34,7 @@ type (
 		MakesBackups bool     `json:"makes_backups,omitempty"`
 		CutFrom      []string `json:"cut_from,omitempty"`
 		DiskFailed   bool     `json:"disk_failed,omitempty"`
+		Hung         bool     `json:"hung,omitempty"`
 	}
 	sealedJSON struct {
 		Files             int   `json:"files"`
@@ -139,7 +140,7 @@ func overviewJSONOf(o inbound.ClusterOverview) overviewJSON {
 		node := nodeJSON{
 			identityJSON: identityJSONOf(n.Node), State: string(n.State), DiskFree: n.DiskFree, Version: n.Version,
 			Sealed: sealedJSONOf(n.Upkeep), Problems: n.Problems, MakesBackups: n.MakesBackups,
-			DiskFailed: n.DiskFailed,
+			DiskFailed: n.DiskFailed, Hung: n.Hung,
 		}
 		for _, other := range n.CutFrom {
 			node.CutFrom = append(node.CutFrom, other.String())

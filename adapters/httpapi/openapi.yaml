@@ -2450,6 +2450,7 @@ components:
               makes_backups: {type: boolean, description: "True if it has reported a schedule of backups; otherwise omitted"}
               cut_from: {type: array, items: {type: string}, description: "The live nodes to which it has no working link; omitted if there are none"}
               disk_failed: {type: boolean, description: "True if its disk has stalled or is much slower than the others; otherwise omitted"}
+              hung: {type: boolean, description: "True if a step other than maintenance is overdue on it; otherwise omitted"}
               sealed:
                 type: object
                 description: Its sealed files and the work on them, from its last report; omitted if there are neither

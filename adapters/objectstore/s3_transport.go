@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // stallTransport cancels a request that makes no progress. The time in which the caller does not read the response
@@ -21,9 +23,10 @@ func (t stallTransport) RoundTrip(request *http.Request) (*http.Response, error)
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timer := time.AfterFunc(t.timeout, func() { cancel(stalled(t.timeout)) })
 	defer timer.Stop()
+	defer progress.Advance(ctx)
 	request = request.WithContext(ctx)
 	if request.Body != nil && request.Body != http.NoBody {
-		body := &requestBody{ReadCloser: request.Body, timer: timer, timeout: t.timeout}
+		body := &requestBody{ctx: ctx, ReadCloser: request.Body, timer: timer, timeout: t.timeout}
 		defer body.detach()
 		request.Body = body
 	}
@@ -53,6 +56,7 @@ func stallOr(ctx context.Context, err error) error {
 // requestBody restarts the timer whenever the connection takes more of a request.
 type requestBody struct {
 	io.ReadCloser
+	ctx     context.Context //nolint:containedctx // Read has no context
 	timer   *time.Timer
 	timeout time.Duration
 
@@ -70,6 +74,7 @@ func (r *requestBody) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	r.timer.Reset(r.timeout)
+	progress.Advance(r.ctx)
 	return r.ReadCloser.Read(b)
 }
 
@@ -94,6 +99,7 @@ func (r *responseBody) Read(b []byte) (int, error) {
 	r.timer.Reset(r.timeout)
 	defer r.timer.Stop()
 	n, err := r.body.Read(b)
+	progress.Advance(r.ctx)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = stallOr(r.ctx, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/ports/panics"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -37,6 +38,7 @@ func (w *watchdog) callWithGrace(ctx context.Context, grace time.Duration, do fu
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	defer progress.Advance(ctx)
 	timer := time.NewTimer(w.timeout)
 	defer timer.Stop()
 	select {

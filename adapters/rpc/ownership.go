@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -56,7 +58,13 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 		InventoryDigest: r.Inventory.Digest, Leads: make(map[uint32]uint64, len(r.Leads)), Files: uint32(r.Files),
 		DiskFull: r.DiskFull, Jobs: r.Jobs, RoutingFailure: r.RoutingFailure, InFlight: r.InFlight,
 		FailingIntegrations: uint32(r.FailingIntegrations), RouterFailover: r.RouterFailover, Storing: r.Storing,
-		Problems: r.Problems, Version: r.Version, FlushState: uint32(r.Flush),
+		Problems: r.Problems, Version: r.Version, FlushState: uint32(r.Flush), Resigned: r.Resigned,
+	}
+	for _, s := range r.Steps {
+		m.Steps = append(m.Steps, &workerpb.LateStep{
+			Kind: uint32(s.Kind), Subject: strings.ToValidUTF8(s.Subject, "?"), AgeNanos: int64(s.Age),
+			Overdue: s.Overdue,
+		})
 	}
 	for _, ids := range r.Inventory.IDs {
 		m.Inventory = append(m.Inventory, &workerpb.TaskIDs{Ids: ids})
@@ -81,7 +89,7 @@ func encodeOwnership(r ownership.Relayed) *workerpb.OwnershipReport {
 	return m
 }
 
-// decodeOwnership ignores the kinds of tasks and receivers that only a later version knows.
+// decodeOwnership ignores the kinds of tasks, receivers and steps that only a later version knows.
 func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err error) {
 	r.Node, err = cluster.NewNodeID(m.GetNode())
 	r.Current, r.Legacy, r.Settings, r.Rejected = m.GetCurrent(), m.GetLegacy(), m.GetSettings(), m.GetRejected()
@@ -94,6 +102,15 @@ func decodeOwnership(m *workerpb.OwnershipReport) (r ownership.Relayed, err erro
 	r.Problems = m.GetProblems()
 	r.Version = m.GetVersion()
 	r.Flush = ownership.FlushState(m.GetFlushState())
+	r.Resigned = m.GetResigned()
+	for _, s := range m.GetSteps() {
+		if s.GetKind() < uint32(hang.Kinds) {
+			r.Steps = append(r.Steps, hang.Step{
+				Kind: hang.Kind(s.GetKind()), Subject: s.GetSubject(), Age: time.Duration(s.GetAgeNanos()),
+				Overdue: s.GetOverdue(),
+			})
+		}
+	}
 	for kind := range min(len(m.GetInventory()), len(r.Inventory.IDs)) {
 		r.Inventory.IDs[kind] = m.GetInventory()[kind].GetIds()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
@@ -24,6 +25,8 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 			Disk:     ownership.Disk{State: ownership.DiskFailed, Peak: 1 << 40}, FormatLevel: 5,
 			Settings: map[string]string{"OPTION": "digest"}, Files: 2, Rejected: true, DiskFull: true,
 			Flush:          ownership.FlushBlocked,
+			Steps:          hang.Steps{{Kind: hang.Flush, Subject: "shard 3", Age: 1 << 40, Overdue: true}},
+			Resigned:       true,
 			Jobs:           []string{"job"},
 			RoutingFailure: "a receiver fails",
 			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},

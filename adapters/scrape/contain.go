@@ -39,6 +39,7 @@ func (s *Scraper) commitAll(appenders []storage.AppenderV2) (errs []error) {
 // After a panic the target is down, and the loop starts over in the next slot.
 func (l *loop) run(ctx, store context.Context) {
 	defer close(l.ended)
+	defer l.steps.Close()
 	for ctx.Err() == nil {
 		if err := l.s.contain(l.url, func() error { l.followSchedule(ctx, store); return nil }); err != nil {
 			now := l.s.now()

@@ -14,8 +14,10 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -31,6 +33,7 @@ const (
 type loop struct {
 	*activeTarget
 	s       *Scraper
+	steps   progress.Loop
 	fetcher *fetcher // nil before the first scrape, and after a failed request
 	memory  reservation
 	cache   *cache
@@ -58,6 +61,7 @@ func newLoop(s *Scraper, f *activeTarget) *loop {
 	l := &loop{
 		activeTarget: f, s: s, memory: reservation{of: &s.budget}, cache: newCache(), report: newReport(f),
 		pending: make(chan struct{}, commitsMax), released: make(chan struct{}, 1), ended: make(chan struct{}),
+		steps: progress.Watch(s.c.Watchdog, hang.Scraper, "job "+f.job.config.JobName),
 	}
 	b := labels.NewBuilder(labels.EmptyLabels())
 	l.mu.status = target.Status{
@@ -106,6 +110,8 @@ func (l *loop) scrape(ctx, store context.Context) {
 	if !l.acquire(ctx) {
 		return
 	}
+	l.steps.Begin()
+	defer l.steps.End()
 	queued := false
 	defer func() {
 		if !queued {
@@ -120,7 +126,9 @@ func (l *loop) scrape(ctx, store context.Context) {
 	defer batch.leave()
 	l.body = l.s.takeBody()
 	deadline := began.Add(min(l.timeout, left))
+	l.steps.Await(deadline.Sub(began))
 	contentType, bodyMemory, err := l.fetch(ctx, deadline)
+	l.steps.Advance()
 	defer func() { // a target keeps no memory between its scrapes
 		l.s.returnBody(l.body)
 		l.body = nil
@@ -148,10 +156,12 @@ func (l *loop) scrape(ctx, store context.Context) {
 		return
 	}
 	l.scraped = true
-	at, appender := l.stamp(store, due, start)
+	writes := &progress.Meter{}
+	defer l.steps.Follow(writes)() // A large response is partly stored while it is read.
+	at, appender := l.stamp(writes.Track(store), due, start)
 	to, c, size, err := l.read(appender, at, contentType, err)
 	took := time.Since(began)
-	all, health := pendingScrape{loop: l, samples: to}, to
+	all, health := pendingScrape{loop: l, samples: to, writes: writes}, to
 	if err == nil {
 		all.count = c.kept - c.rejected
 	}

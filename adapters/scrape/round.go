@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/domain/hang"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // gatherMax bounds how long scrapes wait for the others of their round.
@@ -27,6 +30,7 @@ type pendingScrape struct {
 	count   int // of the target's samples
 	samples storage.AppenderV2
 	health  storage.AppenderV2 // for up; nil if that is among the samples
+	writes  *progress.Meter    // of both appenders
 }
 
 // rounds tracks the newest round.
@@ -83,10 +87,14 @@ func (r *round) gather(ctx context.Context, timeout time.Duration) (all []pendin
 // store commits scrapes, and then their up samples unless those are included. So up tells a node that takes over that
 // the whole scrape is stored.
 func (s *Scraper) store(ctx context.Context, all []pendingScrape) {
+	steps := progress.Watch(s.c.Watchdog, hang.Scraper, "")
+	defer steps.Close()
+	steps.Begin()
 	appenders := make([]storage.AppenderV2, len(all))
 	for i := range all {
 		appenders[i] = all[i].samples
 		defer all[i].loop.release()
+		steps.Follow(all[i].writes) // until Close
 	}
 	var whole []pendingScrape
 	for i, err := range s.commitAll(appenders) {

@@ -25,8 +25,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/finder"
 	"github.com/raftmetrics/raftmetrics/domain/beat"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -62,6 +64,8 @@ type Config struct {
 	// body.
 	ReserveBody func(abort func()) (BodyReservation, bool)
 	Logger      *slog.Logger
+	// Watchdog may be nil.
+	Watchdog progress.Watchdog
 }
 
 // Cluster is what the scraper needs to know of the cluster state.
@@ -100,6 +104,7 @@ type Scraper struct {
 	loops   map[string]*runningLoop  // likewise
 	sharing map[string]int           // how many targets have the same labels; replaced, never modified
 	endings endings
+	steps   progress.Loop // of Run
 
 	running sync.WaitGroup // loops and pending commits
 	rounds  rounds
@@ -129,6 +134,7 @@ func New(c Config) *Scraper {
 	return &Scraper{
 		c: c, jobs: map[string]*job{}, targets: map[string]*activeTarget{}, loops: map[string]*runningLoop{},
 		endings: endings{pending: map[endingID]*ending{}}, budget: budget{bytesMax: c.SeriesBytesMax},
+		steps: progress.Watch(c.Watchdog, hang.Scraper, ""),
 	}
 }
 
@@ -162,6 +168,8 @@ func (s *Scraper) Run(ctx context.Context) error {
 		defer time.AfterFunc(shutdownGrace, cancel).Stop()
 		s.running.Wait()
 	}()
+	defer s.steps.Close()
+	s.steps.Begin()
 	var groups map[string][]*targetgroup.Group
 	for {
 		changed := s.c.Setup.Changed()
@@ -174,6 +182,7 @@ func (s *Scraper) Run(ctx context.Context) error {
 				period = beat.Interval
 			}
 			s.sync(ctx, store)
+			s.steps.Advance() // The wait below takes at most syncInterval.
 			select {
 			case <-ctx.Done():
 				return nil
@@ -225,6 +234,7 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
 		before := len(s.targets)
 		j.invalid = s.contain(name, func() error { return findTargets(j, groups[name], s.targets, &report) })
+		s.steps.Advance()
 		explained := j.invalid != nil || discoveries[name] != nil
 		if len(s.targets) == before && !explained && promconfig.WantsTargets(j.config.ServiceDiscoveryConfigs) {
 			empty = append(empty, name)

@@ -99,6 +99,7 @@ const (
 	SendingBacklog Metric = "raftmetrics_remote_write_backlog_bytes"
 
 	DiskFailed           Metric = "raftmetrics_disk_failed"
+	StepOverdue          Metric = "raftmetrics_step_overdue_seconds"
 	HostsOutsideCluster  Metric = "raftmetrics_hosts_outside_cluster"
 	LinksDown            Metric = "raftmetrics_links_down"
 	MonitoringUnassigned Metric = "raftmetrics_monitoring_unassigned_tasks"
@@ -279,6 +280,11 @@ var definitions = map[Metric]definition{
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},
+		nil,
+	},
+	StepOverdue: {
+		gauge, "Time since the last progress of a step that hangs on a live node. It is absent while none does.",
+		[]string{"node", "step"},
 		nil,
 	},
 	HostsOutsideCluster: {

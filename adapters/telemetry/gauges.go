@@ -37,6 +37,15 @@ func (t *Telemetry) WatchFailedDisks(view func() *ownership.View) {
 	})
 }
 
+// WatchOverdueSteps adds the gauge of the live nodes' overdue steps. view must not block.
+func (t *Telemetry) WatchOverdueSteps(view func() *ownership.View) {
+	t.WatchEach(StepOverdue, func(emit Emit) {
+		for _, h := range view().Hangs() {
+			emit(h.Age.Seconds(), h.Node.String(), h.Kind.String())
+		}
+	})
+}
+
 // Files are the files that options name. Its methods return at once.
 type Files interface {
 	// RejectedFiles has an item for each file that cannot be used.

@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // The errors with which storage rejects a write, see outbound.ShardWriter.
@@ -117,6 +118,7 @@ func (m *machine) entry(ctx context.Context, e *inbound.Entry, outcomes [][]byte
 			return nil, err
 		}
 		outcomes = append(outcomes, encodeOutcome(outcome))
+		progress.Advance(ctx)
 	}
 	s := &m.mu.applied
 	s.Index, s.Term, s.LogTime = e.Index, e.Term, m.ledger.now

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // settle returns the samples of a scrape without those whose series have one in the slot already, see target.Slot. It
@@ -134,6 +135,7 @@ func (m *machine) read(ctx context.Context, q rawdata.Query) (rawdata.Result, er
 		case <-ctx.Done():
 			return nil, err
 		case <-m.timer.After(readPause):
+			progress.Advance(ctx) // readMax ends the attempts.
 		}
 	}
 }

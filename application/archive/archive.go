@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // Cluster is the replicated state of the cluster.
@@ -75,6 +76,7 @@ type Config struct {
 	Timer    outbound.Timer
 	Entropy  outbound.Entropy
 	Observer outbound.TaskObserver
+	Watchdog progress.Watchdog // may be nil
 }
 
 func (c *Config) state() archive.State { return c.Cluster.State().Archive() }

@@ -9,9 +9,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -59,9 +61,13 @@ func NewArchiver(c Config) *Archiver { return &Archiver{Config: c, loadBytes: lo
 
 // Run works until ctx ends.
 func (a *Archiver) Run(ctx context.Context) error {
+	loop := progress.Watch(a.Watchdog, hang.Archive, "")
+	defer loop.Close()
 	for retry := retryWait; ctx.Err() == nil; {
 		before, began := a.state(), a.Clock.Monotonic()
-		more, err := a.Pass(ctx)
+		loop.Begin()
+		more, err := a.Pass(progress.With(ctx, loop))
+		loop.End()
 		switch {
 		case err != nil && ctx.Err() == nil:
 			a.Observer.TaskFailed("archive old days", err)
@@ -166,6 +172,7 @@ func (a *Archiver) repeat(ctx context.Context, role archive.Role, t task) (bool,
 		var more bool
 		err := a.reportIfSlow(ctx, func() (err error) {
 			more, err = t(ctx, s, now)
+			progress.Advance(ctx)
 			return err
 		})
 		if err != nil || !more {

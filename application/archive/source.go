@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -96,6 +97,7 @@ func (s shardReader) Read(ctx context.Context, target reads.Target, op reads.Op)
 	defer cancel()
 	target.Shards = reads.Shards(op, s.Placement)
 	result, err := s.Querier.Read(ctx, target, op)
+	progress.Advance(ctx)
 	if name := op.Extents()[0].Metric; err != nil && !name.IsZero() {
 		f := outbound.FaultOf(err)
 		return nil, f.WithKindAndMessage(f.Kind(),

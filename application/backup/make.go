@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // fenceMax bounds the wait for the current cluster state.
@@ -208,7 +209,7 @@ func (m *Maker) copyShard(
 		begun = true
 		s.Index, s.Samples, s.Bytes, s.SHA256 = made.State.Index, made.Samples, made.Bytes, made.SHA256
 		s.Sealed = made.Sealed
-		return write(s, data)
+		return write(s, progressReader{data, func() { progress.Advance(ctx) }})
 	}
 	var errs []error
 	for _, node := range m.holders(id, base.Nodes[id]) {
@@ -218,8 +219,21 @@ func (m *Maker) copyShard(
 			return s, err
 		}
 		errs = append(errs, fmt.Errorf("node %v: %w", node, err))
+		progress.Advance(ctx)
 	}
 	return s, errNoCopy(id, errs)
+}
+
+// progressReader reports each read as progress.
+type progressReader struct {
+	io.Reader
+	advance func()
+}
+
+// Read implements io.Reader.
+func (r progressReader) Read(b []byte) (int, error) {
+	defer r.advance()
+	return r.Reader.Read(b)
 }
 
 // errNoCopy is the error when no replica of a shard could be copied.

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -45,6 +47,7 @@ type ScheduleConfig struct {
 	Clock    outbound.Clock
 	Timer    outbound.Timer
 	Observer outbound.Observer
+	Watchdog progress.Watchdog // may be nil
 	// Incremental makes backups in Folder instead of Store. Those in the other one stay, with their pins.
 	Incremental bool
 }
@@ -99,7 +102,7 @@ func (s *Schedule) Run(ctx context.Context) error {
 		}
 		wait := next.Sub(now)
 		if wait <= 0 {
-			next = s.make(ctx)
+			progress.Run(ctx, s.c.Watchdog, hang.Backup, "", func(ctx context.Context) { next = s.make(ctx) })
 			continue
 		}
 		select {

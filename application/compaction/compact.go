@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // compactions is the compaction state of one Run. Flushes have priority: a compaction begins only while no flush is
@@ -92,8 +94,11 @@ func (r *run) startCompaction(ctx context.Context) {
 	all := p.all
 	m.running++
 	go func() {
-		more, err := r.options.Compactor.Compact(ctx, id, all)
-		m.results <- compactionResult{id: id, all: all, more: more, err: err}
+		done := compactionResult{id: id, all: all}
+		progress.Run(ctx, r.options.Watchdog, hang.Compaction, "shard "+id.String(), func(ctx context.Context) {
+			done.more, done.err = r.options.Compactor.Compact(ctx, id, all)
+		})
+		m.results <- done
 	}()
 }
 

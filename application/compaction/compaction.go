@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // Machine is the state machine, see package apply.
@@ -66,6 +67,7 @@ type Options struct {
 	FlushesMax  int           // 0: FlushesMaxDefault
 	StopTimeout time.Duration // 0: StopTimeoutDefault
 	Observer    outbound.Observer
+	Watchdog    progress.Watchdog // may be nil
 }
 
 // Maintainer flushes and compacts a node's shards in the background.

@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // run is one Run under way. Only Run's goroutine touches it; flushes report over results.
 type run struct {
 	*Maintainer
-	shards      map[shard.ID]*progress
+	shards      map[shard.ID]*shardFlush
 	queue       []shard.ID // to be flushed, each at most once
 	running     int
 	pressed     bool // memory or a stop waits for the queue
@@ -33,8 +35,8 @@ type waiting struct {
 	errs    []error
 }
 
-// progress is how far a shard's flushes have come.
-type progress struct {
+// shardFlush is how far a shard's flushes have come.
+type shardFlush struct {
 	durable    uint64
 	dirty      bool          // something applied waits since the time below
 	since      time.Duration // monotonic
@@ -58,7 +60,7 @@ type result struct {
 func (m *Maintainer) Run(ctx context.Context) error {
 	r := &run{
 		Maintainer:  m,
-		shards:      make(map[shard.ID]*progress),
+		shards:      make(map[shard.ID]*shardFlush),
 		results:     make(chan result, m.options.FlushesMax),
 		compactions: newCompactions(),
 	}
@@ -174,10 +176,10 @@ func (r *run) abandon() {
 
 var errStopping = fault.New(fault.Unavailable, "stopping", "the node is stopping and flushes by itself")
 
-func (r *run) progress(id shard.ID) *progress {
+func (r *run) progress(id shard.ID) *shardFlush {
 	p, ok := r.shards[id]
 	if !ok {
-		p = &progress{}
+		p = &shardFlush{}
 		r.shards[id] = p
 	}
 	return p
@@ -194,8 +196,11 @@ func (r *run) start(ctx context.Context) {
 		p.queued, p.flushing = false, true
 		r.running++
 		go func() {
-			durable, err := r.options.Flusher.Flush(ctx, id)
-			r.results <- result{id: id, durable: durable, err: err}
+			done := result{id: id}
+			progress.Run(ctx, r.options.Watchdog, hang.Flush, "shard "+id.String(), func(ctx context.Context) {
+				done.durable, done.err = r.options.Flusher.Flush(ctx, id)
+			})
+			r.results <- done
 		}()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/health"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
@@ -28,13 +29,19 @@ func flush(t *testing.T, failures *health.Failures, result error) {
 	_, _ = failures.Flusher(keeper).Flush(t.Context(), 1)
 }
 
+type lateSteps hang.Steps
+
+func (s lateSteps) Late() hang.Steps { return hang.Steps(s) }
+
 func TestStagesOfFailingFlushes(t *testing.T) {
 	var failures health.Failures
+	var steps lateSteps
 	f := func(result error, usedMiB, limitMiB int64, want ownership.FlushState, wantOutOfMemory bool) {
 		t.Helper()
 		flush(t, &failures, result)
 		flushes := health.Flushes{
-			Failures: &failures, Storage: memtables{bytes: usedMiB << 20}, MemtableBytesMax: limitMiB << 20,
+			Failures: &failures, Steps: steps,
+			Storage: memtables{bytes: usedMiB << 20}, MemtableBytesMax: limitMiB << 20,
 		}
 		if got, isOut := flushes.State(), flushes.IsOutOfMemory(); got != want || isOut != wantOutOfMemory {
 			t.Errorf("state %v, out of memory: %v; want %v and %v", got, isOut, want, wantOutOfMemory)
@@ -48,11 +55,21 @@ func TestStagesOfFailingFlushes(t *testing.T) {
 	f(readOnly, 1249, 1000, ownership.FlushBlocked, false)
 	f(readOnly, 1250, 1000, ownership.FlushBlocked, true)
 	f(nil, 5000, 1000, ownership.FlushWorking, false) // ordinary backpressure
+
+	steps = lateSteps{{Kind: hang.Flush}, {Kind: hang.Compaction, Overdue: true}}
+	f(nil, 5000, 1000, ownership.FlushWorking, false)
+	for _, kind := range []hang.Kind{hang.Flush, hang.Apply} {
+		steps = lateSteps{{Kind: kind, Overdue: true}}
+		f(nil, 15, 16, ownership.FlushFailing, false)
+		f(nil, 80, 16, ownership.FlushBlocked, true)
+	}
 }
 
 func TestFullMemtablesNameFailingFlushes(t *testing.T) {
 	var failures health.Failures
-	find := finder(&health.Member{FlushFailures: &failures, Storage: memtables{bytes: 100}, MemtableBytesMax: 100})
+	find := finder(&health.Member{
+		FlushFailures: &failures, Steps: lateSteps{}, Storage: memtables{bytes: 100}, MemtableBytesMax: 100,
+	})
 	for result, want := range map[error]string{nil: "send less", errors.New("read-only"): "fix flush_failed"} {
 		flush(t, &failures, result)
 		if got := find("memtable_full"); !strings.Contains(got, want) {

@@ -8,7 +8,7 @@
 //
 // rules.go says what is a problem, and what to do. Failures and Forecast keep the history that rules need: failed
 // flushes and compactions, and how fast the disk fills. Inspector has the table of checks, which gives the rules their
-// values.
+// values. Watchdog finds the steps of long-lived loops that hang; see DESIGN.md.
 package health
 
 import (
@@ -85,6 +85,7 @@ type Reporter struct {
 	}
 
 	diskFailed atomic.Bool // set by DiskMonitor
+	resigned   atomic.Bool // set by HangMonitor
 }
 
 // New returns a reporter of a node that is starting.
@@ -251,7 +252,7 @@ func (r *Reporter) Health(context.Context) inbound.Health {
 	serving := h.Status == inbound.Healthy || h.Status == inbound.Degraded
 	h.Rejects = h.Rejects || !serving
 	h.Ready = serving && rejection == "" && !bypassed && len(awaited) == 0 && (len(h.Impeded) < count || count == 0) &&
-		!r.diskFailed.Load()
+		!r.diskFailed.Load() && !r.resigned.Load()
 	return h
 }
 

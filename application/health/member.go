@@ -67,6 +67,7 @@ type Member struct {
 	Cluster     Membership
 	Locator     outbound.Locator
 	Reports     NodeReports
+	Steps       LateSteps
 	Space       Space
 	Replicas    outbound.ReplicaStatus
 	Damage      Damage
@@ -221,6 +222,10 @@ func (m *Member) RetentionBehind() time.Duration {
 
 func (m *Member) findMemtableFull() string {
 	problem := MemtableFull(m.Storage.MemtableBytes(), m.MemtableBytesMax)
+	if problem != "" && flushesHang(m.Steps.Late()) {
+		return "recent samples take all of their " + size(m.MemtableBytesMax) + " of memory, because flushes hang; " +
+			"writes need a quorum of other nodes; restart this node, and do not stop other nodes meanwhile"
+	}
 	if problem != "" && m.FlushFailures.exist() {
 		return "recent samples take all of their " + size(m.MemtableBytesMax) + " of memory, because flushes fail; " +
 			"writes need a quorum of other nodes; fix flush_failed, and do not stop other nodes meanwhile"

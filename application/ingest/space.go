@@ -16,7 +16,7 @@ import (
 type Space interface {
 	// Shortage returns, without blocking, the shards that lack space, given whether this node's own disk is full.
 	Shortage(isFull bool) cluster.Shortage
-	// FlushFails reports, without blocking, whether the last flush of a shard failed on this node.
+	// FlushFails reports, without blocking, whether the last flush of a shard failed, or a flush hangs, on this node.
 	FlushFails() bool
 	// FlushShortage returns, without blocking, the shards that have no quorum without the nodes whose flushes are in
 	// this state or a worse one.

@@ -22,7 +22,7 @@ const avoidFor = 2 * time.Second
 // Disks shows which nodes have a failed or slow disk.
 type Disks interface {
 	// IsImpaired reports, without blocking, whether the node's disk has stalled or is much slower than the others,
-	// or whether its memory is full of samples that it cannot flush. Its replicas may then be far behind.
+	// or whether it hangs, or its memory is full of samples that it cannot flush. Its replicas may then be far behind.
 	IsImpaired(node cluster.NodeID) bool
 }
 

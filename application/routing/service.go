@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 var _ inbound.Routing = (*Service)(nil)
@@ -55,6 +56,7 @@ type Config struct {
 	Clock    outbound.Clock // shows the cluster's time
 	Timer    outbound.Timer
 	Observer outbound.TaskObserver
+	Watchdog progress.Watchdog // may be nil
 }
 
 // Service serves Alertmanager's API on every node, and routes on one of them while Run runs. It is safe for concurrent

@@ -15,8 +15,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/beat"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 var _ outbound.RoutingTerm = (*term)(nil)
@@ -61,7 +63,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case now-since >= max(s.c.Handover, roundInterval):
 			t := &term{Service: s, wake: make(chan struct{}, 1), began: now}
 			s.term.Store(t)
-			t.run(ctx, &stopping)
+			progress.Run(ctx, s.c.Watchdog, hang.Router, "", func(ctx context.Context) { t.run(ctx, &stopping) })
 			ended = s.c.Clock.Monotonic()
 			s.failover.keepFailure(s.Failure(), ended+2*s.c.Handover)
 			s.term.Store(nil)
@@ -138,6 +140,7 @@ func (t *term) run(ctx context.Context, stopping *sync.WaitGroup) {
 	lasts := func() bool { return t.IsOwner() && t.c.Router.Config().Generation == generation }
 	notified, err := t.log.open(ctx)
 	for ; err != nil; notified, err = t.log.open(ctx) {
+		progress.Advance(ctx)
 		t.setFailure(ctx, err)
 		if !t.sleep(ctx, roundInterval) || !lasts() {
 			return
@@ -149,6 +152,7 @@ func (t *term) run(ctx context.Context, stopping *sync.WaitGroup) {
 		maintained = t.c.Clock.Monotonic() - postedMaintenanceInterval
 	)
 	for {
+		progress.Advance(ctx)
 		synced := t.takeWaiters()
 		failed, err := t.collect(ctx, table)
 		if ctx.Err() != nil || !lasts() {

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	steps "github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -60,6 +61,7 @@ type Config struct {
 	Clock     outbound.ClusterClock // nothing is evaluated until it is synchronized
 	Timer     outbound.Timer
 	Observer  outbound.RuleObserver
+	Watchdog  steps.Watchdog // may be nil
 }
 
 // Evaluator evaluates the groups that this node owns. Run it on every node.
@@ -154,7 +156,7 @@ func (e *Evaluator) Local() []rule.GroupStatus {
 	list := make([]rule.GroupStatus, 0, len(e.mu.order))
 	for _, key := range e.mu.order {
 		if gr, ok := e.mu.runners[key]; ok {
-			list = append(list, gr.status())
+			list = append(list, gr.localStatus())
 		}
 	}
 	return list

@@ -73,6 +73,7 @@ func (v *evaluation) attributeErrors(ctx context.Context) (retry error) {
 	if len(failed) == 0 {
 		return nil
 	}
+	reportProgress(ctx)
 	// Queries also time out when the cluster hangs. The rules may have used up the time of this step.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeMax)
 	defer cancel()
@@ -113,6 +114,7 @@ func (e *Evaluator) attempt(ctx context.Context, p *plan, i int, do func(context
 	ctx, cancel := context.WithTimeout(ctx, ruleMax)
 	defer cancel()
 	err := panics.Catch(func() error { return do(ctx) })
+	reportProgress(ctx)
 	if errors.Is(err, panics.ErrPanic) {
 		r := &p.group.Rules[i]
 		e.config.Observer.TaskFailed("evaluate the rule "+r.Record+r.Alert+" of "+p.group.Key().String(), err)

@@ -119,6 +119,27 @@ func TestManyHangingRules(t *testing.T) {
 	})
 }
 
+func TestHungGroupIsNotStalledOnceItHasMoved(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.configure(mixedGroup())
+		returns := make(chan struct{})
+		defer close(returns)
+		r.breakRules(func(context.Context) error { <-returns; return nil })
+		r.runFor(2 * time.Minute)
+		f := func(want int) {
+			r.t.Helper()
+			if stalls, node := r.Stalled(), r.Local()[0].Node; len(stalls) != want || (node == "") != (want == 0) {
+				r.t.Errorf("stalls %v on node %q, want %d", stalls, node, want)
+			}
+		}
+		f(1)
+		r.notOwner.Store(true)
+		f(0)
+		r.leaderless.Store(true)
+		f(1)
+	})
+}
+
 func TestErrorsOfOthersAreCaughtUp(t *testing.T) {
 	f := func(name string, bad behaviour, readErr error, lasts time.Duration) {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func (e *Evaluator) Stalled() (stalls []rule.Stall) {
 	defer e.mu.Unlock()
 	for _, key := range e.mu.order {
 		gr := e.mu.runners[key]
-		if s, stalled := gr.progress.stall(gr.key, now); stalled {
+		if s, stalled := gr.progress.stall(gr.key, now); stalled && !gr.isReplaced() {
 			stalls = append(stalls, s)
 		}
 	}

@@ -11,6 +11,7 @@ const (
 	NodeUnreachable
 	NodeUnheard // it has not reported recently
 	NodeDiskFailed
+	NodeHung
 	NodeDiskExhausted
 	NodeCannotFlush
 	NodeCorrupt

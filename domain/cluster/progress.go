@@ -122,6 +122,8 @@ func (p Progress) nodeObstacle(id NodeID) Obstacle {
 		return Obstacle{Cause: NodeUnheard, Node: id}
 	case n.DiskFailed:
 		return Obstacle{Cause: NodeDiskFailed, Node: id}
+	case n.Hung:
+		return Obstacle{Cause: NodeHung, Node: id}
 	}
 	return Obstacle{}
 }

@@ -18,7 +18,7 @@ func surveyOf(commit uint64, descriptions ...string) *Survey {
 		id := NodeID{text: words[0]}
 		n := NodeCondition{
 			Unreachable: is("silent"), Reported: !is("unheard"), ReportAge: 900 * time.Millisecond,
-			DiskFailed: is("stalled"), FlushFails: is("unflushed"), Corrupt: is("corrupt"),
+			DiskFailed: is("stalled"), Hung: is("hung"), FlushFails: is("unflushed"), Corrupt: is("corrupt"),
 		}
 		r := ReplicaCondition{
 			Node: id, Learner: is("learner"), Departing: is("departing"), Reported: !is("opening"),
@@ -85,6 +85,7 @@ func TestObstaclesToStop(t *testing.T) {
 	f(nil, "a exhausted unflushed", "b", "c")
 	for state, cause := range map[string]Cause{
 		"silent": NodeUnreachable, "dying": NodeUnheard, "unheard": NodeUnheard, "stalled": NodeDiskFailed,
+		"hung":      NodeHung,
 		"exhausted": NodeDiskExhausted, "unflushed": NodeCannotFlush,
 	} {
 		f(Obstacles{on("b", cause): inBoth}, "a", "b "+state, "c")

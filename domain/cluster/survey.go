@@ -24,6 +24,7 @@ type NodeCondition struct {
 	CutFrom     []NodeID      // the live nodes that it does not reach
 
 	DiskFailed    bool
+	Hung          bool
 	DiskFreeBytes *int64 // nil if unknown
 	FlushFails    bool
 	Corrupt       bool // one of its replicas is

@@ -111,11 +111,12 @@ func (d *DiskDetector) peak() (peak time.Duration) {
 	return peak
 }
 
-// isMajority reports whether the live peers whose disks match are a majority of all members.
+// isMajority reports whether the live peers whose disks match are a majority of all members. A peer whose
+// replication hangs cannot stand in, however fast its disk is.
 func (d *DiskDetector) isMajority(reports Reports, matches func(Disk) bool) bool {
 	count := 0
 	for _, r := range reports.Live {
-		if r.Node != d.Self && matches(r.Disk) {
+		if r.Node != d.Self && matches(r.Disk) && !r.hasHungReplication() {
 			count++
 		}
 	}

@@ -9,7 +9,7 @@ type FlushState uint8
 // The states of a node's flushes.
 const (
 	FlushWorking FlushState = iota // or unknown, up to release a1cfe700
-	FlushFailing                   // the last flush of a shard failed
+	FlushFailing                   // the last flush of a shard failed, or a flush hangs
 	FlushBlocked                   // and the memtables are full
 )
 

@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -44,6 +45,10 @@ type Status struct {
 	Flush FlushState
 	// Disk is how quickly the node writes its Raft log.
 	Disk Disk
+	// Steps are the steps of the node's loops that are overdue, or about to be. Release de795123 reports none.
+	Steps hang.Steps
+	// Resigned is set while the node gives up leadership, tasks and reads because of an overdue step.
+	Resigned bool
 	// FormatLevel is the highest one that the node supports, or 0 up to release 5060d31.
 	FormatLevel cluster.FormatLevel
 	// Jobs has the names of the scrape jobs in use, as in target.Failure.

@@ -18,6 +18,8 @@ type Reports struct {
 	Unknown int
 	// Shortage is what FullNodes means for the shards.
 	Shortage cluster.Shortage
+	// HungShortage is what HungReplicaNodes means for the shards.
+	HungShortage cluster.Shortage
 }
 
 // FullNodes returns the nodes whose disk is full. That includes those that went down with a full disk, as a node does
@@ -177,11 +179,12 @@ func compare(t Task, leader cluster.NodeID, a, b *node) int {
 	// moved.
 	return cmp.Or(
 		cmp.Compare(a.receivers(t, Unconfigured), b.receivers(t, Unconfigured)),
+		falseFirst(a.hangsIn(t), b.hangsIn(t)),
 		falseFirst(a.blocked, b.blocked),
 		falseFirst(a.lacksSpace(t), b.lacksSpace(t)),
 		cmp.Compare(a.receivers(t, Failing), b.receivers(t, Failing)),
 		cmp.Compare(a.routingFailures(t), b.routingFailures(t)),
-		falseFirst(a.Disk.State == DiskFailed, b.Disk.State == DiskFailed),
+		falseFirst(a.isImpaired(), b.isImpaired()),
 		falseFirst(a.Rejected, b.Rejected),
 		cmp.Compare(b.files(t), a.files(t)),
 		cmp.Compare(a.cuts, b.cuts),

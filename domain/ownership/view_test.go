@@ -52,12 +52,18 @@ func report(description string) ownership.Report {
 			r.DiskFull = true
 		case "stalled":
 			r.Disk.State = ownership.DiskFailed
+		case "resigned":
+			r.Resigned = true
 		case "rejected":
 			r.Rejected = true
 		case "leads":
 			r.Leads = map[shard.ID]uint64{0: 1}
 		default:
-			r.Cut = append(r.Cut, id(strings.TrimPrefix(word, "cut:")))
+			if step, isStep := lateStep(word); isStep {
+				r.Steps = append(r.Steps, step)
+			} else {
+				r.Cut = append(r.Cut, id(strings.TrimPrefix(word, "cut:")))
+			}
 		}
 	}
 	return r

@@ -40,6 +40,8 @@ type NodeOverview struct {
 	CutFrom []cluster.NodeID
 	// DiskFailed says that the node's disk has stalled, or is much slower than the others.
 	DiskFailed bool
+	// Hung says that a step other than maintenance is overdue on the node.
+	Hung bool
 }
 
 // MetaOverview describes the meta group.

@@ -29,7 +29,8 @@ type (
 		LastHeardMillis *int64           `json:"last_heard_ms"`
 		CutFrom         []cluster.NodeID `json:"cut_from"`
 		DiskFailed      bool             `json:"disk_failed"`
-		DiskFreeBytes   *int64           `json:"disk_free_bytes"`
+		Hung            bool
+		DiskFreeBytes   *int64 `json:"disk_free_bytes"`
 		Problems        map[string]string
 	}
 	replicaResponse struct {
@@ -56,7 +57,7 @@ func (c replicationResponse) survey() *cluster.Survey {
 func (n memberResponse) condition() cluster.NodeCondition {
 	c := cluster.NodeCondition{
 		Unreachable: n.State == "silent", CutFrom: n.CutFrom, DiskFailed: n.DiskFailed, DiskFreeBytes: n.DiskFreeBytes,
-		FlushFails: n.Problems["flush_failed"] != "", Corrupt: n.Problems["replica_corrupt"] != "",
+		FlushFails: n.Problems["flush_failed"] != "", Corrupt: n.Problems["replica_corrupt"] != "", Hung: n.Hung,
 	}
 	if n.Version != "" && n.LastHeardMillis != nil {
 		c.Reported = true
@@ -109,6 +110,8 @@ func describeObstacle(o cluster.Obstacle) string {
 		return node + " has not reported"
 	case cluster.NodeDiskFailed:
 		return "the disk of " + node + " has failed"
+	case cluster.NodeHung:
+		return node + " hangs"
 	case cluster.NodeDiskExhausted:
 		return node + " has almost no disk space left"
 	case cluster.NodeCannotFlush:

@@ -86,13 +86,19 @@ func fetchHealth(ctx context.Context, c *client.Client) ([]byte, error) {
 func healthEntry(code string) string { return " (docs/reference/health.md#" + code + ")" }
 
 // peerProblems returns the problems of the other nodes, without those that the responding node has in the same words.
+// All nodes report the same overdue steps, but with ages that differ by a moment.
 func peerProblems(h healthResponse, c clusterResponse) (lines []string) {
-	shown := map[string]bool{}
+	const codeStepOverdue = "step_overdue"
+	shown, hasOverdueSteps := map[string]bool{}, false
 	for _, p := range h.Problems {
 		shown[p.Message] = true
+		hasOverdueSteps = hasOverdueSteps || p.Code == codeStepOverdue
 	}
 	for _, n := range c.Nodes {
 		for _, code := range sortedKeys(n.Problems) {
+			if code == codeStepOverdue && hasOverdueSteps {
+				continue
+			}
 			if message := n.Problems[code]; n.ID != h.NodeID && !shown[message] {
 				lines = append(lines, "on "+n.ID+": "+message+healthEntry(code))
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 const (
@@ -157,6 +158,7 @@ func (a *Appendable) appender(record func(inbound.RecordRequest) (inbound.Record
 func (a *Appendable) record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
+	defer progress.Advance(ctx)
 	for {
 		reply, err := a.recorder.Record(ctx, req)
 		if !isTransient(err) {

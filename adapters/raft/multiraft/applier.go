@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // applyItem is one task for a state machine: entries or a snapshot.
@@ -107,6 +108,9 @@ func (n *Node) pace(ctx context.Context, g *group) {
 func (g *group) applyAll(ctx context.Context) error {
 	g.applying.Lock()
 	defer g.applying.Unlock()
+	g.applyLoop.Begin()
+	defer g.applyLoop.End()
+	ctx = progress.With(ctx, g.applyLoop)
 	g.apply.Lock()
 	items := g.apply.items
 	g.apply.items = nil
@@ -124,6 +128,7 @@ func (g *group) applyAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		g.applyLoop.Advance()
 	}
 	g.apply.Lock()
 	g.apply.queued = false

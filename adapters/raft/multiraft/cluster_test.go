@@ -117,7 +117,7 @@ func (c *testCluster) start(m *member) {
 		Group: testGroup, Log: m.log, Recovery: rec, ReadNonce: m.id<<32 + uint64(c.now), Limits: c.limits,
 		RetentionBudget: func() uint64 { return c.retentionBudget },
 		DiskShort:       func() bool { return c.diskShort },
-		DiskFailed:      func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
+		Impaired:        func(id uint64) bool { return slices.Contains(c.failedDisks, id) },
 		OutOfMemory:     func() bool { return m.outOfMemory },
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // Transport sends messages to the nodes that have the replicas they are addressed to.
@@ -84,6 +85,8 @@ type Config struct {
 	// Corrupt is called, under the same rules, when the state machine of a shard has failed with an error of kind
 	// Corrupt. The replica has been removed, as by Remove, and must be replaced under a new id.
 	Corrupt func(id GroupID, err error)
+	// Watchdog watches the steps of the Raft groups, and what they apply. It may be nil.
+	Watchdog progress.Watchdog
 	// Observer may be nil.
 	Observer Observer
 	Logger   zerolog.Logger
@@ -94,8 +97,8 @@ type Config struct {
 	RetainedBytesMax func() uint64
 	// DiskShort reports, at once, whether the disk has no room for such entries. Nil means never.
 	DiskShort func() bool
-	// DiskFailed reports, without blocking, whether the disk of a replica's node counts as failed. Nil means never.
-	DiskFailed func(id GroupID, replica uint64) bool
+	// Impaired reports, without blocking, whether a replica's node has a failed disk or hangs. Nil means never.
+	Impaired func(id GroupID, replica uint64) bool
 	// OutOfMemory reports, without blocking, whether the node has no memory for more entries, and cannot free any. The
 	// followers of shards are suspended meanwhile. Nil means never.
 	OutOfMemory func() bool
@@ -158,8 +161,8 @@ func (c *Config) validate() error {
 	if c.OutOfMemory == nil {
 		c.OutOfMemory = func() bool { return false }
 	}
-	if c.DiskFailed == nil {
-		c.DiskFailed = func(GroupID, uint64) bool { return false }
+	if c.Impaired == nil {
+		c.Impaired = func(GroupID, uint64) bool { return false }
 	}
 	if c.Observer == nil {
 		c.Observer = nopObserver{}

@@ -11,17 +11,17 @@ import (
 // control does not cover the empty append that follows each heartbeat of a follower whose disk stalls.
 const unsyncedResponsesMax = 8 * messagesInFlightMax
 
-var errDiskFailed = fault.New(fault.Unavailable, "no_replica", "the disk of this replica is too slow; try again")
+var errImpaired = fault.New(fault.Unavailable, "no_replica", "the node of this replica is too slow or hangs; try again")
 
-// isResigning reports whether this replica leaves leadership and reads to the others: its disk has failed, and theirs
+// isResigning reports whether this replica leaves leadership and reads to the others: its node is impaired, and they
 // suffice for a quorum. It still votes and appends.
 func (r *Replica) isResigning() bool {
-	return r.diskFailed(r.id) && r.othersFormQuorum(func(id uint64) bool { return !r.diskFailed(id) })
+	return r.impaired(r.id) && r.othersFormQuorum(func(id uint64) bool { return !r.impaired(id) })
 }
 
-// isAvailable reports whether a leader can count on a replica. One with a stalled disk still responds to heartbeats.
+// isAvailable reports whether a leader can count on a replica. An impaired one still responds to heartbeats.
 func (r *Replica) isAvailable(id uint64) bool {
-	return id == r.id || (r.isActive(id) && !r.diskFailed(id))
+	return id == r.id || (r.isActive(id) && !r.impaired(id))
 }
 
 // othersFormQuorum reports whether the other voters that match are a quorum, in both halves of a joint configuration.

@@ -41,6 +41,30 @@ func TestLeaderResignsWithoutItsDisk(t *testing.T) {
 	}
 }
 
+func TestImpairedFollowerWithABacklogIsNotCaughtUp(t *testing.T) {
+	c := newCluster(t, Limits{}, 1, 2, 3)
+	leader := c.leader()
+	hung := c.others(leader)[0]
+	c.pass(electionTicks)
+	hung.holdApplies = true
+	for ticket := range Ticket(caughtUpLagMax + 2) {
+		c.step(leader, Propose{Ticket: ticket + 1, Command: []byte("x")})
+		c.settle()
+	}
+	f := func(want bool) {
+		t.Helper()
+		c.pass(4 * electionTicks)
+		if got := hung.core.Status().CaughtUp; got != want {
+			t.Errorf("caught up: %v, want %v", got, want)
+		}
+	}
+	f(true)
+	c.failedDisks = []uint64{hung.id}
+	f(false)
+	c.releaseApplies(hung)
+	f(true)
+}
+
 // TestUnsettledLeaderResigns has a replica win with the votes of the others, although it cannot write its own.
 func TestUnsettledLeaderResigns(t *testing.T) {
 	c := newCluster(t, Limits{}, 1, 2, 3)

@@ -88,6 +88,8 @@ func (n *Node) removeLocked(g *group) {
 		busy.Lock()
 		busy.Unlock() //nolint:staticcheck // locking it is the wait
 	}
+	g.stepLoop.Close()
+	g.applyLoop.Close()
 }
 
 // DestroyLog deletes the log of a Raft group after Remove, so that another replica of it can be created here. The error
@@ -186,7 +188,7 @@ func (n *Node) recover(replicas []replicaSpec) ([]*group, error) {
 			Group: r.group, Log: n.cfg.Log, Recovery: recoveries[i], ReadNonce: n.cfg.Entropy.Uint64(),
 			RetentionBudget: func() uint64 { return n.retentionBudget(r.group) },
 			DiskShort:       n.cfg.DiskShort,
-			DiskFailed:      func(replica uint64) bool { return n.cfg.DiskFailed(r.group, replica) },
+			Impaired:        func(replica uint64) bool { return n.cfg.Impaired(r.group, replica) },
 			OutOfMemory:     func() bool { return r.group != MetaGroup && n.cfg.OutOfMemory() },
 			Limits:          n.cfg.Limits, Logger: raftLogger{
 				n.cfg.Logger.With().Stringer("raft_group", r.group).Logger(),

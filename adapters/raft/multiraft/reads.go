@@ -72,7 +72,7 @@ func (r *Replica) read(e Read, out *Effects) {
 		return
 	}
 	if r.isResigning() {
-		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errDiskFailed})
+		out.Reads = append(out.Reads, ReadReady{Ticket: e.Ticket, Err: errImpaired})
 		return
 	}
 	if r.isSuspended() {

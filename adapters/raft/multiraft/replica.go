@@ -38,8 +38,8 @@ type ReplicaConfig struct {
 	RetentionBudget func() uint64
 	// DiskShort suspends RetentionBudget, and the retention for a replica that needs a snapshot. Nil means never.
 	DiskShort func() bool
-	// DiskFailed reports whether the disk of a replica's node counts as failed. Nil means never.
-	DiskFailed func(replica uint64) bool
+	// Impaired reports whether a replica's node has a failed disk or hangs. Nil means never.
+	Impaired func(replica uint64) bool
 	// OutOfMemory suspends the replica, unless it leads or is the only voter. Nil means never.
 	OutOfMemory func() bool
 	Limits      Limits
@@ -120,7 +120,7 @@ type Replica struct {
 	retired   *Append // set once the log is known to have lost its tail; see retire
 	diverged  bool    // see markDiverged
 
-	diskFailed        func(replica uint64) bool
+	impaired          func(replica uint64) bool
 	unsyncedResponses int // in the Appends that are not durable yet
 
 	outOfMemory   func() bool
@@ -151,8 +151,8 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	if c.DiskShort == nil {
 		c.DiskShort = func() bool { return false }
 	}
-	if c.DiskFailed == nil {
-		c.DiskFailed = func(uint64) bool { return false }
+	if c.Impaired == nil {
+		c.Impaired = func(uint64) bool { return false }
 	}
 	if c.OutOfMemory == nil {
 		c.OutOfMemory = func() bool { return false }
@@ -164,7 +164,7 @@ func NewReplica(c ReplicaConfig) (_ *Replica, err error) {
 	r := &Replica{
 		group: c.Group, id: rec.Stored.Identity.ReplicaID, limits: c.Limits, confState: confState,
 		term: rec.Stored.HardState.GetTerm(), commit: rec.Stored.HardState.GetCommit(), applied: rec.Applied.Index,
-		lastContact: map[uint64]time.Duration{}, diskFailed: c.DiskFailed, outOfMemory: c.OutOfMemory,
+		lastContact: map[uint64]time.Duration{}, impaired: c.Impaired, outOfMemory: c.OutOfMemory,
 	}
 	r.confIndex = rec.Applied.Index
 	r.appliedTerm = rec.Applied.Term
@@ -324,6 +324,9 @@ func (r *Replica) tick(count int, out *Effects) {
 	if r.isResigning() {
 		r.resign()
 	}
+	if r.commit > r.applied+caughtUpLagMax && r.role != raft.StateLeader && r.impaired(r.id) {
+		r.fallBehind() // So it applies its backlog at the pace of its flushes.
+	}
 }
 
 // receive processes a message of another replica. It drops messages for an earlier replica of this node.
@@ -367,7 +370,7 @@ func (r *Replica) receive(m *raftpb.Message, out *Effects) {
 		r.backOff(m)
 		r.step(m)
 	case raftpb.MsgTimeoutNow:
-		if !r.isResigning() { // the leader may not know of the failed disk
+		if !r.isResigning() { // the leader may not know that it is impaired
 			r.step(m)
 		}
 	case raftpb.MsgHeartbeat:

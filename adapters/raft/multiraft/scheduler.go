@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // group is a replica with its mailbox and the queue of its state machine. While it has events it is in Node.ready
@@ -47,10 +49,14 @@ type group struct {
 		queued bool
 	}
 	snapshots snapshotWork
+
+	stepLoop, applyLoop progress.Loop
 }
 
 func newGroup(n *Node, r replicaSpec, core *Replica) *group {
 	g := &group{node: n, id: r.group, toMachine: r.apply, core: core}
+	g.stepLoop = progress.Watch(n.cfg.Watchdog, hang.Raft, r.group.String())
+	g.applyLoop = progress.Watch(n.cfg.Watchdog, hang.Apply, r.group.String())
 	g.mu.waiters = map[Ticket]*waiter{}
 	g.mu.leaderChanged = make(chan struct{})
 	g.mu.status = core.Status()
@@ -130,6 +136,7 @@ func (g *group) step(out *Effects) error {
 	}
 	g.mu.Unlock()
 
+	g.stepLoop.Begin()
 	out.Reset()
 	if err := g.core.Step(g.node.cfg.Clock.Monotonic(), events, out); err != nil {
 		return err
@@ -151,6 +158,7 @@ func (g *group) step(out *Effects) error {
 		g.node.cfg.Logger.Info().Stringer("raft_group", g.id).
 			Msg("this replica may have led before the restart, so it abstains until it knows which log is the longest")
 	}
+	g.stepLoop.End()
 
 	clear(events)
 	g.mu.Lock()

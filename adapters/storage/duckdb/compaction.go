@@ -34,6 +34,8 @@ func (s *Store) Compact(ctx context.Context, id shard.ID, all bool) (more bool, 
 	if err != nil {
 		return false, err
 	}
+	running, stopSharing := r.head.ShareProgress(running)
+	defer stopSharing()
 	if r.table.WantsIndex() {
 		r.table.BuildIndexes(running)
 	}

@@ -24,6 +24,8 @@ func (s *Store) Flush(ctx context.Context, id shard.ID) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+	running, stopSharing := r.head.ShareProgress(running)
+	defer stopSharing()
 	w, err := r.head.Lock()
 	if err != nil {
 		return 0, err

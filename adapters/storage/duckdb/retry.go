@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/backoff"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // writeRetryMax bounds how long readForWrite retries. The shard's writes wait for as long.
@@ -17,6 +18,7 @@ var writeBackoff = backoff.Exponential{First: 10 * time.Millisecond, Max: time.S
 // fails. It retries every error but corruption, since a failed entry ends the node and the cause may be transient, such
 // as queries that use all of DuckDB's memory.
 func (s *Store) readForWrite(ctx context.Context, r *replica, attempt func() error) error {
+	defer progress.Follow(ctx, &s.commits)()
 	var first time.Time
 	for failures := 1; ; failures++ {
 		err := attempt()
@@ -38,6 +40,7 @@ func (s *Store) readForWrite(ctx context.Context, r *replica, attempt func() err
 		}
 		select {
 		case <-time.After(writeBackoff.Delay(failures)):
+			progress.Advance(ctx) // writeRetryMax ends the attempts.
 		case <-ctx.Done():
 			return err
 		case <-s.closing.Done():

@@ -55,7 +55,7 @@ func (s *sealedSet) readerBeside(held session.Lease) shardfile.SealedStream {
 	return func(
 		ctx context.Context, file *shardfile.Sealed, text string, args []any, use func(engine.DataChunk) error,
 	) error {
-		return held.Lookup(ctx, func(l session.Lease) error {
+		return held.Lookup(ctx, func(ctx context.Context, l session.Lease) error {
 			return s.onFile(ctx, l, file, func() error { return l.Stream(ctx, text, args, use) })
 		})
 	}

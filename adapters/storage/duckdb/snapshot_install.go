@@ -66,6 +66,8 @@ func (s *Store) InstallSnapshot(ctx context.Context, id shard.ID, manifest []byt
 	if err != nil {
 		return outbound.AppliedState{}, err
 	}
+	running, stopSharing := old.head.ShareProgress(running)
+	defer stopSharing()
 	w, err := old.head.Lock()
 	if err != nil {
 		return outbound.AppliedState{}, err

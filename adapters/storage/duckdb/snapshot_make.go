@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // errNothingDurable is returned for a shard that has never been flushed.
@@ -102,6 +103,8 @@ func (r *replica) openSnapshot(path string, sealed []shard.SealedFile) (io.ReadC
 func (s *Store) copyAndPin(
 	ctx context.Context, r *replica, path string,
 ) (unpin func(), kept outbound.ShardSnapshot, err error) {
+	ctx, stopSharing := r.head.ShareProgress(ctx)
+	defer stopSharing()
 	w, err := r.head.Lock()
 	if err != nil {
 		return nil, kept, err
@@ -159,6 +162,7 @@ func copyAll(ctx context.Context, to io.Writer, from io.Reader) (bytes int64, er
 		}
 		n, err := io.CopyN(to, from, copyBytes)
 		bytes += n
+		progress.Advance(ctx)
 		if errors.Is(err, io.EOF) {
 			return bytes, nil
 		}

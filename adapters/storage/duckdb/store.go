@@ -44,6 +44,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 var _ outbound.Storage = (*Store)(nil)
@@ -162,6 +163,7 @@ type Store struct {
 
 	options      Options
 	heads        head.Options
+	commits      progress.Meter // see head.Options.Commits
 	sessions     *session.Manager
 	snapshots    *snapshot.Registry
 	serial       atomic.Uint64 // makes temporary names unique
@@ -234,6 +236,7 @@ func New(options Options) (*Store, error) {
 		return nil, err
 	}
 	s.heads = head.Options{
+		Commits:  &s.commits,
 		Sessions: s.sessions, Cluster: o.Cluster, Features: o.Features, Disk: o.Disk, OnlyReplica: o.OnlyReplica,
 		ReattachBytesMin: o.reattachFrom, Now: o.now, OnCorrupt: s.reportCorrupt,
 	}
@@ -273,7 +276,9 @@ func (s *Store) begin(ctx context.Context) (running context.Context, end func(),
 	s.running.Add(1)
 	running, cancel := context.WithCancelCause(ctx)
 	release := context.AfterFunc(s.closing, func() { cancel(errClosed) })
+	unfollow := progress.Follow(ctx, &s.commits)
 	return running, func() {
+		unfollow()
 		release()
 		cancel(nil)
 		s.running.Done()

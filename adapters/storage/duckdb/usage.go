@@ -90,6 +90,8 @@ func (r *replica) breakDownSealed(
 func (s *Store) breakDown(
 	ctx context.Context, r *replica, policy metric.RetentionPolicy, futureFrom int64,
 ) (b archive.Breakdown, err error) {
+	ctx, stopSharing := r.head.ShareProgress(ctx)
+	defer stopSharing()
 	w, err := r.head.Lock()
 	if err != nil {
 		return b, err

@@ -45,7 +45,7 @@ func (s *Service) Overview(ctx context.Context) (inbound.ClusterOverview, error)
 			Node: n, State: stateOf(n, reachable, known), LastHeard: r.Age, DiskFree: r.DiskFree,
 			ClockOffset: r.ClockOffset, Version: r.Version, Problems: health.Problems(n.ID()), Upkeep: r.Upkeep,
 			MakesBackups: r.MakesBackups, CutFrom: health.CutFrom(n.ID()),
-			DiskFailed: health.DiskState(n.ID()) == ownership.DiskFailed,
+			DiskFailed: health.DiskState(n.ID()) == ownership.DiskFailed, Hung: health.IsHung(n.ID()),
 		})
 	}
 	own := heard[s.Self]

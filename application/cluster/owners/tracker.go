@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -239,6 +240,7 @@ func (t *Tracker) update(change func()) {
 	t.setMembers(members)
 	reports := t.collect(members, now)
 	reports.Shortage = state.Shortage(reports.FullNodes())
+	reports.HungShortage = state.Shortage(reports.HungReplicaNodes())
 	view := ownership.NewView(reports)
 	t.publish(members)
 	if before := t.view.Swap(view); before != nil && !slices.EqualFunc(before.Live, view.Live, isEquivalent) {
@@ -251,5 +253,12 @@ func isEquivalent(a, b ownership.Report) bool {
 	a.Disk.Peak = b.Disk.Peak
 	a.InFlight = b.InFlight
 	a.Problems = b.Problems
+	if slices.EqualFunc(
+		a.Steps,
+		b.Steps,
+		func(s, t hang.Step) bool { return s.Kind == t.Kind && s.Overdue == t.Overdue },
+	) {
+		a.Steps = b.Steps
+	}
 	return reflect.DeepEqual(a, b)
 }

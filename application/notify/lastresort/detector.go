@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
@@ -101,12 +102,25 @@ func (d *detector) observeFlaps(peerStores bool) (ids []shard.ID) {
 	return ids
 }
 
+// describeHang returns the cause of an outage if a step has hung for outageAfter, and no other node has its work. A
+// hung flush keeps no alert from being sent. A node reports a peer's hang only if it cannot store because of it.
+func (d *detector) describeHang(view *ownership.View, peerStores bool) string {
+	for _, h := range view.Hangs() {
+		isAffected := h.Node == d.c.Self || (h.Kind.Class() == hang.Replication && !peerStores)
+		if h.Unreplaced && h.Age >= outageAfter && h.Kind != hang.Flush && isAffected {
+			return fmt.Sprintf("is affected by a hang: on %s, %v; restart %[1]s", h.Node, h.Step)
+		}
+	}
+	return ""
+}
+
 // check returns the cause of the outage, or "" if there is none. Call it once a tick.
 func (d *detector) check() string {
 	view := d.c.Owners.View()
 	live, shortage := view.Live, view.Shortage
 	peerStores := slices.ContainsFunc(live, func(r ownership.Report) bool { return r.Node != d.c.Self && r.Storing })
 	stalls := slices.DeleteFunc(d.c.Evaluator.Stalled(), func(s rule.Stall) bool { return s.For < outageAfter })
+	hung := d.describeHang(view, peerStores)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -122,6 +136,8 @@ func (d *detector) check() string {
 	switch unwritten := d.unwritten(probeInterval + outageAfter); {
 	case now < d.mu.armedAt:
 		return ""
+	case hung != "":
+		return hung
 	case !peerStores && len(unwritten) > 0:
 		return "cannot store samples or alerts: " + unwritable(unwritten)
 	case len(flapping) > 0:

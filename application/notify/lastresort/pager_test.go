@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -41,6 +42,8 @@ type world struct {
 	inherited string
 
 	noQuorum, diskHangs, diskFull, stalled, peerStores, silenced, webhookDown atomic.Bool
+
+	steps atomic.Pointer[hang.Steps] // of a
 
 	mu      sync.Mutex
 	events  []string
@@ -93,6 +96,9 @@ func (w *world) View() *ownership.View {
 		{Node: states.ID(w.t, "a"), Status: ownership.Status{DiskFull: w.diskFull.Load()}},
 		{Node: states.ID(w.t, "b"), Status: ownership.Status{Storing: w.peerStores.Load()}},
 	}}
+	if steps := w.steps.Load(); steps != nil {
+		reports.Live[0].Steps = *steps
+	}
 	reports.Shortage = states.New(w.t, "a", "b").Shortage(reports.FullNodes())
 	return ownership.NewView(reports)
 }
@@ -192,6 +198,24 @@ func TestOutageIsPagedOnceAndResolved(t *testing.T) {
 		f(&w.diskHangs, 59*time.Second, "writes to shards 0, 1, 2, 3 fail")
 		f(&w.diskFull, 59*time.Second, "the disk is full on a")
 		f(&w.stalled, 10*time.Second, "it hangs")
+	})
+}
+
+func TestHangWithoutATakeoverIsPaged(t *testing.T) {
+	afterStart(t, func(w *world) {
+		w.steps.Store(&hang.Steps{
+			{Kind: hang.Apply, Age: 59 * time.Second, Overdue: true},
+			{Kind: hang.Flush, Age: time.Hour, Overdue: true},
+			{Kind: hang.Backup, Age: time.Hour, Overdue: true},
+		})
+		w.expect(time.Minute)
+		w.steps.Store(&hang.Steps{{Kind: hang.Apply, Subject: "shard 2", Age: time.Minute, Overdue: true}})
+		const want = "on a, applying the log of shard 2 has made no progress for 1m0s; restart a"
+		if got := w.expect(10*time.Second, firing...); !strings.HasSuffix(got, want) {
+			w.t.Errorf("the summary is %q, want %q at its end", got, want)
+		}
+		w.steps.Store(nil)
+		w.expect(20*time.Second, resolved...)
 	})
 }
 

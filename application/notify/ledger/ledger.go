@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 var (
@@ -99,6 +100,7 @@ func (l *Ledger) Probe(ctx context.Context, e outbound.LedgerEntry) error {
 func (l *Ledger) DeleteBefore(ctx context.Context, metricName string, before metric.Timestamp) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	defer progress.Advance(ctx)
 	name, err := metric.New(metricName)
 	if err != nil {
 		return err
@@ -143,6 +145,7 @@ func selectNewest(metricName string, tags []metric.Tag) (rawdata.Selector, error
 func (l *Ledger) query(ctx context.Context, selectors []rawdata.Selector, visit func(int, rawdata.Series)) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	defer progress.Advance(ctx)
 	query, err := rawdata.NewQuery(selectors...)
 	if err != nil {
 		return err
@@ -202,6 +205,7 @@ func (l *Ledger) record(ctx context.Context, batch []metric.Observation) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	defer progress.Advance(ctx)
 	var rejected inbound.Rejections
 	_, err := l.recorder.Record(ctx, inbound.RecordRequest{
 		Observations: batch, Rule: write.Overwrite, UseReserve: true, Rejections: &rejected,

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // interruptInterval is the time between two interrupts of a call whose context has ended. One is not enough: DuckDB
@@ -50,7 +52,8 @@ func (c *Conn) Close() {
 	mapping.Disconnect(&c.conn)
 }
 
-// guard runs call and interrupts it when ctx is canceled. It then returns the error of ctx.
+// guard runs call and interrupts it when ctx is canceled. It then returns the error of ctx. A call that has
+// returned is progress.
 func (c *Conn) guard(ctx context.Context, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -83,6 +86,7 @@ func (c *Conn) guard(ctx context.Context, call func() error) error {
 		// A pending interrupt must not reach the connection's next statement.
 		<-stopped
 	}
+	progress.Advance(ctx)
 	if e := (*Error)(nil); errors.As(err, &e) && e.IsInterrupted() && ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // statementsMax bounds the prepared statements per connection.
@@ -82,6 +84,7 @@ func (c *Conn) Query(ctx context.Context, text string, args []any, use func(Data
 		if err != nil || !more {
 			return err
 		}
+		progress.Advance(ctx)
 	}
 }
 

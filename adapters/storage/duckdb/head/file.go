@@ -20,9 +20,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
-// Options are the same for all heads of a node. All but OnlyReplica are required.
+// Options are the same for all heads of a node. All but OnlyReplica and Commits are required.
 type Options struct {
 	Sessions *session.Manager
 	// Cluster is written into new files. Files of other clusters are rejected.
@@ -37,6 +38,8 @@ type Options struct {
 	Now func() int64
 	// OnCorrupt is called once for a file whose shard is damaged. Locks are held, so it must return immediately.
 	OnCorrupt func(*File, error)
+	// Commits counts the progress of the commits that readers wait for. It may be nil.
+	Commits *progress.Meter
 }
 
 // Format returns the newest format that files may currently use.
@@ -90,6 +93,8 @@ type File struct {
 	damage     atomic.Pointer[Damage]      // nil unless the file has bad blocks
 	corruption atomic.Pointer[fault.Error] // nil unless nothing can be read or written
 	reported   atomic.Bool                 // Options.OnCorrupt was called
+
+	writers progress.Meter // see ShareProgress
 
 	// The locks, in their order. A session.Lease comes between guard and gate.
 	writing    sync.Mutex   // held by the Writer

@@ -53,7 +53,7 @@ func (f *File) Reader(pool session.Pool) Stream {
 // ReaderBeside returns a Stream for a caller that has a lease. It neither reopens the file nor locates damage.
 func (f *File) ReaderBeside(held session.Lease) Stream {
 	return func(ctx context.Context, text string, args []any, use func(engine.DataChunk) error) error {
-		return held.Lookup(ctx, func(l session.Lease) error {
+		return held.Lookup(ctx, func(ctx context.Context, l session.Lease) error {
 			return onHeads([]*File{f}, func() error { return l.Stream(ctx, text, args, use) })
 		})
 	}
@@ -63,6 +63,9 @@ func (f *File) ReaderBeside(held session.Lease) Stream {
 func withFiles(ctx context.Context, pool session.Pool, files []*File, use session.Use) error {
 	ctx, stop := UntilRetired(ctx, files...)
 	defer stop()
+	for _, f := range files {
+		ctx = f.guard.readers.Track(ctx) //nolint:fatcontext // one for each shard of a read
+	}
 	locked := func(ctx context.Context, l session.Lease) error {
 		return onHeads(files, func() error { return use(ctx, l) })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/read"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // readGuard lets readers of a shard file detect commits that remove rows: compactions, deletions, replaced samples and
@@ -24,6 +25,7 @@ type readGuard struct {
 	sequence atomic.Uint64 // odd while a commit removes rows
 	changes  atomic.Uint64 // commits that may have removed samples (compaction does not); for the cache
 	indexes  atomic.Uint64 // commits that removed only rows of ended series
+	readers  progress.Meter
 }
 
 // current returns the sequence number for unchanged. It waits for a running commit.
@@ -63,7 +65,7 @@ func (w *readGuard) rearrange(ctx context.Context, commit func() error) error {
 
 // reindex is rearrange for a commit that removes only rows of ended series, on which queries depend, but no digest.
 func (w *readGuard) reindex(ctx context.Context, commit func() error) error {
-	if !TryUntil(ctx, w.commits.TryLock) {
+	if !w.lock(ctx) {
 		return context.Cause(ctx)
 	}
 	w.indexes.Add(1)
@@ -73,11 +75,17 @@ func (w *readGuard) reindex(ctx context.Context, commit func() error) error {
 
 // begin acquires the guard unless ctx is canceled first, and reports whether it did. The caller must then call end.
 func (w *readGuard) begin(ctx context.Context) bool {
-	if !TryUntil(ctx, w.commits.TryLock) {
+	if !w.lock(ctx) {
 		return false
 	}
 	w.sequence.Add(1)
 	return true
+}
+
+// lock locks commits unless ctx is canceled first. The wait makes progress while the readers of the file do.
+func (w *readGuard) lock(ctx context.Context) bool {
+	defer progress.Follow(ctx, &w.readers)()
+	return TryUntil(ctx, w.commits.TryLock)
 }
 
 // tryBegin acquires both the guard and lock without waiting, or neither, and reports whether it succeeded. The caller

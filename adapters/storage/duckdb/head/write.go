@@ -19,6 +19,7 @@ type Job struct {
 // Write runs a job, and reopens the file if that fails. It runs the job again if DuckDB was restarted, or if it met a
 // bad block, which it may then avoid.
 func (w Writer) Write(ctx context.Context, job Job) (err error) {
+	defer w.reportWrites(ctx)()
 	for range failure.AttemptsMax {
 		if err = w.Reopen(ctx); err == nil {
 			err = w.writeOnce(ctx, job)

@@ -18,9 +18,9 @@ type Lease struct {
 }
 
 // Lookup calls use with a second connection, for a read outside the transaction of l.
-func (l Lease) Lookup(ctx context.Context, use func(Lease) error) error {
-	return l.session.pools[lookups].with(ctx, func(c *engine.Conn) error {
-		return use(Lease{Conn: c, session: l.session})
+func (l Lease) Lookup(ctx context.Context, use Use) error {
+	return l.session.pools[lookups].with(ctx, func(ctx context.Context, c *engine.Conn) error {
+		return use(ctx, Lease{Conn: c, session: l.session})
 	})
 }
 

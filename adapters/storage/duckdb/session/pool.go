@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 // pool is a bounded set of connections, opened when first needed. The connection used last is reused first, since it
@@ -12,6 +13,7 @@ import (
 type pool struct {
 	instance *engine.Instance
 	inUse    chan struct{} // one value for each connection in use
+	users    progress.Meter
 	mu       struct {
 		sync.Mutex
 		free []*engine.Conn
@@ -23,11 +25,9 @@ func newPool(instance *engine.Instance, connectionsMax int) *pool {
 }
 
 // with waits for a free connection and calls use with it.
-func (p *pool) with(ctx context.Context, use func(*engine.Conn) error) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case p.inUse <- struct{}{}:
+func (p *pool) with(ctx context.Context, use func(context.Context, *engine.Conn) error) error {
+	if err := p.acquire(ctx); err != nil {
+		return err
 	}
 	defer func() { <-p.inUse }()
 	c := p.take()
@@ -38,7 +38,18 @@ func (p *pool) with(ctx context.Context, use func(*engine.Conn) error) error {
 		}
 	}
 	defer p.put(c)
-	return use(c)
+	return use(p.users.Track(ctx), c)
+}
+
+// acquire waits until a connection is free. That wait makes progress while the users of the connections do.
+func (p *pool) acquire(ctx context.Context) error {
+	defer progress.Follow(ctx, &p.users)()
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case p.inUse <- struct{}{}:
+		return nil
+	}
 }
 
 func (p *pool) take() *engine.Conn {

@@ -76,6 +76,8 @@ func (s *session) run(ctx context.Context, p Pool, use Use) (raw, err error) {
 	//nolint:contextcheck // the session's own end
 	release := context.AfterFunc(s.ended, func() { cancel(failure.ErrReplaced) })
 	defer release()
-	raw = s.pools[p].with(ctx, func(c *engine.Conn) error { return use(ctx, Lease{Conn: c, session: s}) })
+	raw = s.pools[p].with(ctx, func(ctx context.Context, c *engine.Conn) error {
+		return use(ctx, Lease{Conn: c, session: s})
+	})
 	return raw, failure.Classify(ctx, raw)
 }
