@@ -1,3 +1,5 @@
+//go:build !hangs
+
 package bootstrap
 
 import "github.com/raftmetrics/raftmetrics/ports/progress"

@@ -129,12 +129,14 @@ func (w *world) restart() error {
 	return inOrder(w.healNodes, w.nodeWait(n, "safe-to-stop"), restart, w.nodeWait(n, "caught-up"))
 }
 
-// restartFaulty restarts a node during its fault, as an operator would. Only a bad disk may fail the shutdown.
+// restartFaulty restarts a node during its fault, as an operator would. Only a bad disk or a hang may fail the
+// shutdown.
 func (w *world) restartFaulty() error {
 	for _, n := range w.responsiveNodes() {
 		if w.isFaulty(n.Name) {
 			w.notef("%s", n.Name)
-			mayFail := strings.HasPrefix(w.faultOf(n.Name).name, "disk")
+			name := w.faultOf(n.Name).name
+			mayFail := strings.HasPrefix(name, "disk") || strings.HasSuffix(name, "-hangs")
 			if err := w.stop(n); err != nil && !(mayFail && mentions(err, "exits with code 1")) {
 				return err
 			}

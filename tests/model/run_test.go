@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -98,13 +99,16 @@ func (w *world) execute(st *step, number int) error {
 	return cmp.Or(w.checkProcesses(), w.checkNotifications(), err)
 }
 
+// stacks matches the lines that a node logs for an overdue step. They name the functions that catch panics.
+var stacks = regexp.MustCompile(`"stack":".*"message":"goroutines"`)
+
 // checkProcesses finds nodes that have exited or logged a panic.
 func (w *world) checkProcesses() error {
 	for _, n := range w.Nodes {
 		if n.Process == nil || w.doomed[n] {
 			continue
 		}
-		log := n.Process.Log()
+		log := stacks.ReplaceAllString(n.Process.Log(), "")
 		if at := strings.Index(log, "panic"); at >= 0 {
 			return fmt.Errorf("%w: %s logs %.1500s", errCrash, n.Name, log[at:])
 		}

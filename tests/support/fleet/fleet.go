@@ -255,7 +255,7 @@ func (f *Fleet) Close() error {
 	return nil
 }
 
-// Logs writes the newest lines of every node that runs, but for those about requests.
+// Logs writes the newest lines of every node that runs, but for those about requests and the stacks of goroutines.
 func (f *Fleet) Logs(w io.Writer) {
 	for _, n := range f.Nodes {
 		if n.Process == nil {
@@ -270,7 +270,7 @@ const linesShown = 60
 // WithoutRequests returns the newest lines of a log, but for those about requests.
 func WithoutRequests(log string) string {
 	lines := slices.DeleteFunc(strings.Split(log, "\n"), func(line string) bool {
-		return strings.Contains(line, `"message":"request"`)
+		return strings.Contains(line, `"message":"request"`) || strings.Contains(line, `"message":"goroutines"`)
 	})
 	return strings.Join(lines[max(0, len(lines)-linesShown):], "\n")
 }
@@ -284,6 +284,7 @@ func (n *Node) Launch(ctx context.Context) error {
 	environment := []string{
 		"NODE_ROLE=" + n.Role, "NODE_ID=" + n.Name, "PORT=" + port, "BIND_ADDR=" + host, "ADVERTISE_ADDR=" + n.Peers,
 		"AUTH_TOKEN=" + node.Token, "CLUSTER_SECRET=" + clusterSecret, "DATA_DIR=" + n.Dir, "LOG_LEVEL=info",
+		"HANG_DIR=" + n.hangDirectory(),
 	}
 	environment = append(append(environment, n.fleet.options.Environment...), n.Environment...)
 	// The process outlives ctx, which may be a test's: Close kills it.

@@ -4,6 +4,8 @@ import (
 	"debug/buildinfo"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,10 +13,17 @@ import (
 )
 
 // HasSettableClock reports whether the server has the build tag clockoffset. Only a -binary can lack it.
-var HasSettableClock = sync.OnceValue(func() bool {
+var HasSettableClock = sync.OnceValue(func() bool { return hasBuildTag("clockoffset") })
+
+// HasHangs reports the same of the build tag hangs.
+var HasHangs = sync.OnceValue(func() bool { return hasBuildTag("hangs") })
+
+func hasBuildTag(tag string) bool {
 	info, err := buildinfo.ReadFile(Binary())
-	return err == nil && strings.Contains(info.String(), "clockoffset")
-})
+	return err == nil && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
+		return s.Key == "-tags" && slices.Contains(strings.Split(s.Value, ","), tag)
+	})
+}
 
 // ClockAt returns an environment variable for servers whose clock shows at now, and runs on from there.
 //

@@ -45,8 +45,8 @@ func Binary() string {
 	return *binary
 }
 
-// Run builds the server, with clocks that tests can set, unless -binary names one, runs the tests, looks for goroutines
-// that they left behind, and returns the exit code. The flags must be parsed.
+// Run builds the server, with clocks and hangs that tests can set, unless -binary names one, runs the tests, looks for
+// goroutines that they left behind, and returns the exit code. The flags must be parsed.
 func Run(m *testing.M) int {
 	if *binary == "" {
 		folder, err := build()
@@ -82,8 +82,14 @@ func build() (folder string, err error) {
 	if err != nil {
 		return "", err
 	}
-	install := exec.Command("go", "install", "-buildvcs=false", "-tags=clockoffset,pebblegozstd", "-ldflags=-s -w",
-		"github.com/raftmetrics/raftmetrics")
+	install := exec.Command(
+		"go",
+		"install",
+		"-buildvcs=false",
+		"-tags=clockoffset,hangs,pebblegozstd",
+		"-ldflags=-s -w",
+		"github.com/raftmetrics/raftmetrics",
+	)
 	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(server))
 	if out, err := install.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the server: %w\n%s", err, out)
