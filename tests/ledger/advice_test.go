@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 // command is one that an import has printed.
@@ -87,7 +86,7 @@ func (s *shop) followAll(commands []command, wantCommands int, metric string, wa
 // TestOtherTagsConserveMoney imports a ledger without its IDs, then with other tag columns, and follows all advice.
 func TestOtherTagsConserveMoney(t *testing.T) {
 	s := newShop(t)
-	for _, seed := range testseed.Range(t, ledgers/3) {
+	for _, seed := range s.seeds(ledgers / 3) {
 		l, name := newLedger(seed), fmt.Sprint("retagged_", seed)
 		l.others = nil
 		content := l.file(l.orders, 1)

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files again")
@@ -19,11 +21,16 @@ func (s *shop) record(args []string, code int, stderr string) {
 	fmt.Fprintf(&s.transcript, "exit code %d\n\n", code)
 }
 
-// compareTranscript compares what the commands of a test have printed with its golden file, which is for the default
-// ledgers.
+// seeds returns the seeds of a test's ledgers. The golden file has those of make test.
+func (s *shop) seeds(usual int) []uint64 {
+	seeds := testseed.Range(s.t, usual)
+	s.hasOtherLedgers = seeds[0] != 1 || len(seeds) != usual
+	return seeds
+}
+
+// compareTranscript compares what the commands of a test have printed with its golden file.
 func (s *shop) compareTranscript() {
-	isDefault := func(name string) bool { return flag.Lookup(name).Value.String() == flag.Lookup(name).DefValue }
-	if s.t.Failed() || !isDefault("ledgers") || !isDefault("seed") {
+	if s.t.Failed() || s.hasOtherLedgers {
 		return
 	}
 	got := strings.NewReplacer(s.folder+"/", "", s.process.URL, "SERVER").Replace(s.transcript.String())

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
-	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 var showsWarnings = flag.Bool("warnings", false, "log the commands of the ledgers with warnings or stops")
@@ -30,7 +29,7 @@ const (
 
 func TestImportsConserveMoney(t *testing.T) {
 	s, counts := newShop(t), map[verdict]int{}
-	seeds := testseed.Range(t, ledgers)
+	seeds := s.seeds(ledgers)
 	for _, seed := range seeds {
 		b := &bookkeeper{shop: s, ledger: newLedger(seed), metric: fmt.Sprint("ledger_", seed)}
 		v := b.importAll()

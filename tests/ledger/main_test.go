@@ -39,7 +39,8 @@ type shop struct {
 	folder  string
 	stdout  bytes.Buffer // of the last command
 
-	transcript strings.Builder // of all commands
+	transcript      strings.Builder // of all commands
+	hasOtherLedgers bool            // than the golden file
 }
 
 func newShop(t *testing.T, environment ...string) *shop {
