@@ -73,9 +73,9 @@ func (e Evidence) isFromGap(inputs []rule.Input, a rule.Alert) bool {
 	returnedAt := e.Pushed.returnOf(a.Labels)
 	return !returnedAt.IsZero() && slices.ContainsFunc(inputs, func(in rule.Input) bool {
 		shift := e.QueryOffset + in.Offset
-		// A peak after the outage is real. One that began in the outage rests on the last values before it.
-		if (in.Monotonic || in.Exceeds) && !in.DetectsAbsence {
-			return a.ActiveAt.Add(-shift).Before(e.Outage.Until)
+		isPeak := (in.Monotonic || in.Exceeds) && !in.DetectsAbsence
+		if isPeak && a.ActiveAt.Add(-shift).After(e.Outage.Until) { // A gap rarely causes one.
+			return false
 		}
 		// The previous evaluation still had the gap in its range.
 		return e.At.Add(-e.Elapsed - shift - in.Range - in.Delay).Before(returnedAt)

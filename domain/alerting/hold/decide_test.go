@@ -160,6 +160,10 @@ func TestLateAlertsLastUntilTheyAreRouted(t *testing.T) {
 	f("fired after the delay", "free", delayed(hold.Delay{}, -100, -11))
 	f("fired between two delays", "free", delayed(hold.Delay{From: second(-100), Until: second(-90)}, 0, 20))
 	f("delayed again before it was routed", "held", delayed(hold.Delay{From: second(-100), Until: second(0)}, 10, 20))
+	f("fired before the part that counts", "free", delayed(late.Since(second(0)), 10, 20))
+	f("fired in that part", "held", delayed(late.Since(second(-20)), 10, 20))
+	brief := hold.Delay{From: second(0), Until: second(5)}
+	f("the part is no longer than the delay", "free", delayed(brief.Since(outage.From), 10, 20))
 	e := hold.Evidence{At: second(30), Outage: outage, Delay: late}
 	if got, _ := decide(resolves, rule.Input{InAbsent: true}, e); got != "free" {
 		t.Errorf("an absence that has ended is %s", got)
@@ -182,7 +186,13 @@ func TestAlertsOfASharedGapAreNotKept(t *testing.T) {
 	ended, successor := series(t, "x", before), series(t, "y", after)
 	ranged := rule.Input{Range: time.Minute}
 	f("replaced", "free", ranged, ended, successor)
-	f("restarted", "free", ranged, series(t, "x", before, after))
+	restarted := series(t, "x", before)
+	restarted.Add(second(60), 0, outage)
+	f("restarted", "free", ranged, restarted)
+	f("a sender without a buffer", "held", ranged, series(t, "x", before, after))
+	f("replaced during the outage", "held", ranged, ended, series(t, "y", [2]int{-60, 60}))
+	f("a new series without a predecessor", "held", ranged, successor)
+	f("a peak that the successor has confirmed", "held", rule.Input{Exceeds: true}, ended, successor)
 	f("dead", "held", ranged, ended)
 	f("dead, while another host has returned", "held", ranged, series(t, "a", before), successor)
 	f("one host has stayed on", "held", ranged, ended, successor, series(t, "z", [2]int{-300, 60}))

@@ -16,6 +16,14 @@ func (d Delay) Extend(last, now time.Time) Delay {
 	return Delay(Period(d).extend(last, now, LateFiring))
 }
 
+// Since returns the part of the delay after a time.
+func (d Delay) Since(at time.Time) Delay {
+	if d.From.Before(at) {
+		d.From = at
+	}
+	return d
+}
+
 // keeps reports whether an alert that fired at one time was found late, and must still fire at another.
 func (d Delay) keeps(firedAt, at time.Time) bool {
 	return firedAt.After(d.From) && !firedAt.After(d.Until) && !at.After(d.Until.Add(LateFiring))

@@ -16,6 +16,8 @@ const (
 	stepsMin = 2
 	// stepsBusy is how many show that a series without a schedule will soon have another sample.
 	stepsBusy = 10
+	// bootLeadMax is how much sooner than the node a sender may be back that was off with it.
+	bootLeadMax = 30 * time.Second
 )
 
 // presence says whether a series has returned after an outage. Worse values are greater.
@@ -41,6 +43,8 @@ type History struct {
 	step             time.Duration // the last one
 	stepMin, stepMax time.Duration
 	resumedAt        time.Time // the first sample after those that were lost in the outage
+	hasRestarted     bool      // its value was lower then, as that of a counter is after a restart
+	value            float64   // the last one
 }
 
 // Add adds the next sample.
@@ -49,6 +53,7 @@ func (s *History) Add(at time.Time, value float64, o Outage) {
 	if step := at.Sub(s.last); !s.last.IsZero() && step >= time.Millisecond {
 		if s.steps >= stepsMin && step > s.stepMin*3/2 && s.last.Before(o.Until) && at.After(o.From) {
 			s.resumedAt = at
+			s.hasRestarted = value < s.value
 		}
 		if s.steps == 0 || step < s.stepMin {
 			s.stepMin = step
@@ -62,6 +67,7 @@ func (s *History) Add(at time.Time, value float64, o Outage) {
 	}
 	s.first = cmp.Or(s.first, at)
 	s.last = at
+	s.value = value
 	s.isStale = metric.IsStale(value)
 }
 
@@ -116,16 +122,17 @@ type Window struct {
 // Lacks reports whether a series has no sample since the outage up to the end of the window.
 func (w Window) Lacks(s *History) bool { return s.presenceIn(w.Range, w.End, w.Outage) >= quiet }
 
-// returnOf returns the first sample of a series after the outage, if it has none from the time before that. That is so
-// for the successor of a series, and for a series whose sender was off.
+// returnOf returns when a series has begun or restarted, if that was as the outage ended or later. A series that has
+// only lost samples has not restarted: its sender was on, and has no buffer.
 func (w Window) returnOf(s *History) time.Time {
-	switch {
-	case s.first.After(w.Start):
-		return s.first
-	case w.End.Sub(s.resumedAt) < HistoryLength-s.stepMin*3/2: // An older gap may be the part that was not read.
-		return s.resumedAt
+	at := s.first
+	if s.hasRestarted {
+		at = s.resumedAt
 	}
-	return time.Time{}
+	if !at.After(w.Start) || w.Outage.FirstUntil.Sub(at) > bootLeadMax {
+		return time.Time{}
+	}
+	return at
 }
 
 func (w Window) presenceOf(s *History) presence {

@@ -21,8 +21,9 @@ type pushedMetric struct {
 	keys     map[string]bool // of their tags
 	missing  seriesIndex     // those that are not present, the worst first
 	back     seriesIndex
-	unbroken seriesIndex // those with samples throughout the outage
+	unbroken seriesIndex // those whose senders were on during the outage
 	returned seriesIndex // those with a returnedAt, the latest first
+	broken   seriesIndex // those that have ended or restarted
 }
 
 // seriesIndex has series under each of their tags, and under the zero tag.
@@ -49,6 +50,7 @@ type seriesPresence struct {
 	presence   presence
 	isBack     bool // it shows that its client has returned
 	isUnbroken bool
+	isBroken   bool
 	returnedAt time.Time // see Window.returnOf
 }
 
@@ -69,7 +71,7 @@ func (p *Pushed) Add(w Window, series []*History) {
 		returnedAt := w.returnOf(s)
 		list = append(list, seriesPresence{
 			tags: s.Tags, presence: state, isBack: isBack, returnedAt: returnedAt,
-			isUnbroken: returnedAt.IsZero() && !w.Lacks(s),
+			isUnbroken: returnedAt.IsZero() && !w.Lacks(s), isBroken: s.hasRestarted || w.Lacks(s),
 		})
 	}
 	if len(list) > 0 { // The labels of a scraped series then exclude the pushed ones.
@@ -103,6 +105,7 @@ func (p *Pushed) addMetric(list []seriesPresence) {
 	}
 	m.back = indexOf(list, func(s seriesPresence) bool { return s.isBack })
 	m.unbroken = indexOf(list, func(s seriesPresence) bool { return s.isUnbroken })
+	m.broken = indexOf(list, func(s seriesPresence) bool { return s.isBroken })
 	slices.SortFunc(list, func(a, b seriesPresence) int { return cmp.Compare(b.presence, a.presence) })
 	m.missing = indexOf(list, func(s seriesPresence) bool { return s.presence != present })
 	slices.SortFunc(list, func(a, b seriesPresence) int { return b.returnedAt.Compare(a.returnedAt) })
@@ -139,14 +142,14 @@ func (p *Pushed) presenceOf(labels map[string]string) presence {
 }
 
 // returnOf returns when the last of the series that feed an alert has returned, under its old labels or new ones. It
-// returns the zero time if none has returned, or if any has samples throughout the outage.
+// returns the zero time if any has samples from the outage, or if none has restarted or replaced another.
 func (p *Pushed) returnOf(labels map[string]string) (last time.Time) {
 	for _, m := range p.metrics {
 		required := p.required(m, labels)
 		if m.unbroken.first(required).isUnbroken {
 			return time.Time{}
 		}
-		if at := m.returned.first(required).returnedAt; at.After(last) {
+		if at := m.returned.first(required).returnedAt; at.After(last) && m.broken.first(required).isBroken {
 			last = at
 		}
 	}
