@@ -79,9 +79,9 @@ func (v *evaluation) isAhead(i int) bool { return v.ahead.laneAt(i, v.after.last
 // runAhead runs the evaluations of a lane that are due. It starts none after a second, so that a long catch-up leaves
 // time for notifications.
 func (gr *groupRunner) runAhead(ctx context.Context, id laneID, now time.Time) error {
-	l, indexes := &gr.ahead[id], gr.rulesOfLane(id)
-	if l.plan == nil || l.state.last.Before(gr.state.last) || !slices.Equal(l.indexes, indexes) {
-		*l = gr.newLane(indexes)
+	l := &gr.ahead[id]
+	if l.plan == nil {
+		*l = gr.newLane(gr.rulesOfLane(id))
 	}
 	g, first := &l.plan.group, l.state
 	end := gr.config.Clock.Monotonic() + recheckInterval
@@ -117,11 +117,11 @@ func (gr *groupRunner) evaluateLane(ctx context.Context, id laneID, at time.Time
 	l, outage := &gr.ahead[id], gr.detector.Outage()
 	if l.current == nil {
 		l.current = gr.begin(l.plan, l.state, at)
-		if now := gr.config.Clock.Now(); id != freeLane && now.Sub(at) > phase.FailoverMax {
+		if now := gr.config.Clock.Now(); now.Sub(at) > phase.FailoverMax {
 			l.delay = l.delay.Extend(l.state.last, wallTime(now))
 		}
-		if id == groupsLane && l.delay.From.Before(outage.Until) { // Nobody has delayed what fired in the outage.
-			l.delay.From = outage.Until
+		if id != clientsLane { // Without backlogs, what began in the outage is not sent once it has ended.
+			l.delay = l.delay.Since(outage.Until)
 		}
 		l.current.delays = slices.Repeat([]hold.Delay{l.delay}, len(l.indexes))
 	}
@@ -140,13 +140,13 @@ func (gr *groupRunner) evaluateLane(ctx context.Context, id laneID, at time.Time
 	return nil
 }
 
-// saveLane tells other groups up to when the results of a lane's recording rules are stored. If that fails, they wait
-// for the journal.
+// saveLane tells other groups up to when the results of a lane's rules are stored. If that fails, they wait for the
+// journal.
 func (gr *groupRunner) saveLane(ctx context.Context, l *lane) {
 	var batch []metric.Observation
-	for i, key := range l.plan.keys {
+	for _, key := range l.plan.keys {
 		series, err := newSeries(rule.StateName, map[string]string{ruleTag: key}, aheadTagsOf(gr.key)...)
-		if err != nil || l.plan.group.Rules[i].Record == "" {
+		if err != nil {
 			continue
 		}
 		if o, err := metric.NewObservationAt(series, metric.Timestamp(l.state.last.UnixMicro()), 1); err == nil {

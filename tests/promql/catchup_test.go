@@ -132,7 +132,7 @@ func TestCatchUpFollowsTheGroupThatItReads(t *testing.T) {
 			rule.Rule{Alert: "Free", Expression: r.during(`vector(time())`, 200, 300), For: 30 * time.Second},
 			rule.Rule{Alert: "Pushed", Expression: `max(heat) > 200 < 300`},
 			rule.Rule{Alert: "OwnRecord", Expression: `own:heat > 200 < 300`},
-			rule.Rule{Alert: "OwnRecordInTheWait", Expression: `own:heat > 20 < 70`},
+			rule.Rule{Alert: "OwnRecordInTheWait", Expression: `own:heat > -300 < 70`},
 		)
 		r.fleet.Hosts[1].Leaves = r.from
 		r.run(60, heavy, light)
@@ -273,8 +273,10 @@ func TestLongCatchUpOfALaneLeavesTimeForNotifications(t *testing.T) {
 			rule.Rule{Alert: "Hot", Expression: `heat{host="one"} > 10`},
 			rule.Rule{Alert: "Dead", Expression: `heat{host="two"} > 10`},
 			rule.Rule{Alert: "Free", Expression: r.during(`clock`, 70, 900)},
+			rule.Rule{Record: "copy", Expression: `clock * one`},
 		)
-		r.run(150, g)
+		r.run(150, g, groupEvery(20, "other", rule.Rule{Record: "one", Expression: `vector(1)`}))
+		r.wantFresh(g, "copy", time.Second)
 		r.wantFiring("Hot one", 60, 65)
 		r.wantFiring("Free", 90, 105)
 		if !r.isOnSchedule("heavy") {
@@ -303,5 +305,130 @@ func TestRebootWithNewLabels(t *testing.T) {
 		r.wantFiring("HostSilent two", 120, 125)
 		r.wantFiring("Peak", 120, 125)
 		r.wantFiring("FirstPeak", 120, 125)
+	})
+}
+
+// TestIncidentOnANewSeriesIsPaged has a bad rollout while only the node is off. It is fixed during the wait.
+func TestIncidentOnANewSeriesIsPaged(t *testing.T) {
+	t.Parallel()
+	inRestart(t, 5*time.Minute, func(r *restart) {
+		r.fleet.Hosts[0].Leaves = r.from
+		r.fleet.Hosts[1].Joins = r.after(-240)
+		r.run(200, groupEvery(15, "g",
+			rule.Rule{Alert: "Low", Expression: `min_over_time(heat{host="two"}[1m]) < 0`, For: 2 * time.Minute},
+			rule.Rule{Alert: "High", Expression: `max(-heat < 240) > -45`, For: 2 * time.Minute},
+		))
+		r.wantFiring("Low two", 0, 125)
+		r.wantFiring("High", 0, 125)
+	})
+}
+
+// TestSlowGroupSkipsAfterAWait has a rule that runs ahead, and takes longer than its interval.
+func TestSlowGroupSkipsAfterAWait(t *testing.T) {
+	t.Parallel()
+	inRestart(t, 20*time.Minute, func(r *restart) {
+		r.fleet.Hosts[1].Leaves = r.from
+		g := r.heavyGroup(15 * time.Second)
+		g.Rules = append(g.Rules, rule.Rule{Record: "all:heat", Expression: `max(heat)`})
+		r.run(1, g)
+		g.Interval = 10 * time.Second
+		r.registry.Set("files", []rule.Group{g})
+		r.runUntil(r.after(400))
+		if got := r.status("heavy"); got.Skipped == 0 || len(r.mu.waits) == 0 {
+			t.Errorf("after the waits %v, the status is %+v", r.mu.waits, got)
+		}
+	})
+}
+
+// TestReaderFollowsInBatches looks at a reader twice in a second in which the other group evaluates several times.
+func TestReaderFollowsInBatches(t *testing.T) {
+	t.Parallel()
+	inRestart(t, 10*time.Minute, func(r *restart) {
+		r.run(
+			2,
+			r.heavyGroup(200*time.Millisecond),
+			groupEvery(30, "light", rule.Rule{Record: "c", Expression: `clock`}),
+		)
+		second := time.Now().Truncate(time.Second).Add(time.Second)
+		r.runUntil(second.Add(50 * time.Millisecond))
+		before := r.status("light").LastEvaluation
+		r.runUntil(second.Add(950 * time.Millisecond))
+		if after := r.status("light"); !after.LastEvaluation.Equal(before) || after.Wait.IsZero() {
+			t.Errorf("the reader has polled within a second, from %v to %+v", before, after)
+		}
+	})
+}
+
+// TestWaitEndsWithTheBacklogs has a second outage, of one shard, soon after the clients have returned from the first.
+func TestWaitEndsWithTheBacklogs(t *testing.T) {
+	t.Parallel()
+	for lost := range shards { // The shard of the journal ends the ownership too.
+		checkSecondOutage(t, lost)
+	}
+}
+
+func checkSecondOutage(t *testing.T, lost int) {
+	t.Helper()
+	inRestart(t, time.Minute, func(r *restart) {
+		second := senders.Outage{From: r.after(50), Until: r.after(70)}
+		r.fleet.Hosts[1].Backoff = 20 * time.Second
+		r.fleet.Outages = append(r.fleet.Outages, second)
+		r.queue = r.fleet.Samples(r.after(900))
+		r.registry.Set(
+			"files",
+			[]rule.Group{groupEvery(10, "g", rule.Rule{Record: "all:heat", Expression: `max(heat)`})},
+		)
+		disruption{reboots: true}.run(r.site, r.fleet.Outages[:1], r.until)
+		want := func(seconds int, waits bool) {
+			t.Helper()
+			if r.runUntil(r.after(seconds)); r.isOnSchedule("g") == waits {
+				t.Errorf("after %d s the status is %+v", seconds, r.status("g"))
+			}
+		}
+		want(15, true)
+		want(45, false)
+		r.runUntil(second.From)
+		r.set(func() { r.mu.lost = r.shards.All()[lost : lost+1] })
+		r.runUntil(second.Until)
+		r.set(func() { r.mu.lost = nil })
+		want(85, true)
+		want(115, false)
+	})
+}
+
+// TestUnsavedOutageStopsNoGroupWithoutClients fails only the writes of the outage's record.
+func TestUnsavedOutageStopsNoGroupWithoutClients(t *testing.T) {
+	t.Parallel()
+	inRestart(t, time.Minute, func(r *restart) {
+		r.mu.failingTag = "__outage__"
+		r.run(30, groupEvery(10, "g", clockRule))
+		if !r.isOnSchedule("g") {
+			t.Errorf("the status is %+v", r.status("g"))
+		}
+	})
+}
+
+// TestFullDiskInAWaitResolvesNothing fills the disk as the wait ends, so that no sender can write.
+func TestFullDiskInAWaitResolvesNothing(t *testing.T) {
+	t.Parallel()
+	inRestart(t, time.Minute, func(r *restart) {
+		r.fleet.Hosts[0].Leaves = r.after(119)
+		r.fleet.Hosts[1].Leaves = r.from
+		r.run(119, groupEvery(10, "g", rule.Rule{Alert: "Hot", Expression: `max_over_time(heat[30s])`}))
+		notifications := 0
+		r.set(func() {
+			r.mu.isFull = true
+			r.onNotify = func(alerts []rule.Alert) {
+				notifications++
+				r.trace.notify(alerts)
+			}
+		})
+		r.runUntil(r.after(600))
+		if p := r.wantFiring("Hot one", -300, -60); p.until < 600 {
+			t.Errorf("the alert was resolved after %.0f s", p.until)
+		}
+		if notifications > 12 {
+			t.Errorf("%d notifications in eight minutes, want about one a minute", notifications)
+		}
 	})
 }

@@ -47,7 +47,9 @@ func TestMain(m *testing.M) {
 		"TestGroupsThatReadEachOtherCatchUp",
 		"TestScrapedResultsOfAPostponedGroupAreRead",
 		"TestLatePeakSurvivesTheWaitForAGroup",
-		"TestLongCatchUpOfALaneLeavesTimeForNotifications",
+		"TestLongCatchUpOfALaneLeavesTimeForNotifications", "TestSlowGroupSkipsAfterAWait",
+		"TestReaderFollowsInBatches", "TestWaitEndsWithTheBacklogs", "TestUnsavedOutageStopsNoGroupWithoutClients",
+		"TestFullDiskInAWaitResolvesNothing", "TestIncidentOnANewSeriesIsPaged",
 	)
 	os.Exit(nodetest.Run(m))
 }

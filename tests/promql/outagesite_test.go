@@ -56,11 +56,12 @@ type site struct {
 
 	mu struct {
 		sync.Mutex
-		leader  string
-		lost    []shard.ID             // without a leader, which fails the queries of all metrics but the evaluator's own
-		unowned rule.Key               // a group that no node evaluates
-		isFull  bool                   // the disk
-		waits   map[string][]rule.Wait // that were logged, by the name of the group
+		leader     string
+		lost       []shard.ID             // without a leader, which fails the queries of all metrics but the evaluator's own
+		failingTag string                 // writes of series with it fail
+		unowned    rule.Key               // a group that no node evaluates
+		isFull     bool                   // the disk
+		waits      map[string][]rule.Wait // that were logged, by the name of the group
 		// By the name and host of an alert:
 		pages    map[string][]time.Time
 		resolved map[string]time.Time
@@ -247,7 +248,8 @@ func (n siteNode) Owns(task ownership.Task) bool {
 func (n siteNode) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 	n.site.mu.Lock()
 	defer n.site.mu.Unlock()
-	if n.site.mu.isFull && !req.UseReserve {
+	_, fails := req.Observations[0].Series().Tags().Get(n.site.mu.failingTag)
+	if fails || (n.site.mu.isFull && !req.UseReserve) {
 		return inbound.RecordReply{}, errDiskFull
 	}
 	return recorder{to: n.site.store}.Record(ctx, req)

@@ -37,6 +37,8 @@ func TestNext(t *testing.T) {
 	slow.HasFollowed = true
 	released := owner(-90, 500)
 	released.HasFollowed = true
+	onTime := owner(1000, 1000)
+	onTime.HasFollowed = true
 	failed.HasFailed = true
 
 	f("another node owns it", Following, Observation{}, Following)
@@ -59,9 +61,18 @@ func TestNext(t *testing.T) {
 	f("catching up for long", CatchingUp, owner(500, 900), CatchingUp, NoteDelay, RunAhead, NotifyEarly, Evaluate)
 	f("between two waits for a group", Postponed, released, CatchingUp,
 		NoteDelay, RunAhead, RunPushedAhead, NotifyEarly, Evaluate)
+	f("on time after following a group", OnSchedule, onTime, OnSchedule, ForgetSources, NotifyEarly, Evaluate)
 	f("too slow to catch up", CatchingUp, slow, OnSchedule, NotifyEarly, Evaluate)
 	f("the store fails", OnSchedule, failed, OnSchedule, NotifyEarly)
 	f("the store fails in the wait", Postponed, failed, CatchingUp, NotifyEarly)
+}
+
+func TestOnlyReportsSurviveAFailure(t *testing.T) {
+	for a := TakeOver; a <= Evaluate; a++ {
+		if got := a.SurvivesFailure(); got != slices.Contains([]Action{NotifyEarly, ShowWait}, a) {
+			t.Errorf("action %d: SurvivesFailure=%v", a, got)
+		}
+	}
 }
 
 func TestMayWait(t *testing.T) {

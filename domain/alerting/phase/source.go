@@ -59,11 +59,10 @@ func Awaited(sources []*Source, at, now, deadline time.Time) *Source {
 		if !s.IsBehind(at, now) || s.isStuck(now) {
 			continue
 		}
-		if isExcused {
-			s.mark(now)
-		} else {
+		if !isExcused {
 			return s
 		}
+		s.mark(now)
 	}
 	return awaited
 }

@@ -26,6 +26,9 @@ func TestOnlyEarlierEvaluationsAreAwaited(t *testing.T) {
 	f("never evaluated", &Source{Group: pushed.Group, IsPushed: true}, 0, 0, false)
 	f("on schedule", sourceAt(-2), 0, 0, false)
 	f("on schedule, but it may wait for clients", pushed, 0, 0, true)
+	if never := (Source{Group: pushed.Group}); never.IsOverdue(second(0)) {
+		t.Error("a group that was never evaluated is overdue")
+	}
 }
 
 func TestSourcesAreAwaitedWhileTheyGain(t *testing.T) {
