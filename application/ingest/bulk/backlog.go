@@ -9,6 +9,10 @@ import (
 )
 
 const (
+	// An overload begins at overloadLosses lost writes, each within lossGapMax of the one before. A single client that
+	// leaves, as at a restart, shows none.
+	overloadLosses = 3
+	lossGapMax     = 10 * time.Second
 	// overloadDuration is how long the order of an overload applies before the order of arrival is tried again.
 	overloadDuration = time.Minute
 	// patientAfter is the wait that shows a client's timeout to be longer than Telegraf's default of 5 s.
@@ -28,6 +32,8 @@ const (
 // the classes get equal shares of the samples: imports and agents cannot starve each other.
 type backlog struct {
 	writes          []*write // oldest first
+	losses          int
+	lastLoss        time.Duration
 	overloadedUntil time.Duration
 	// ahead has the samples by which each class has exceeded its share.
 	ahead [1 + sizeClasses]int
@@ -46,10 +52,15 @@ func (b *backlog) remove(w *write) bool {
 	return i >= 0
 }
 
-// noteOverload records that a write was rejected, or that its client has given up. It does not prolong an overload,
-// whose order can itself make an old write wait too long.
-func (b *backlog) noteOverload(now time.Duration) {
-	if now >= b.overloadedUntil {
+// noteLoss records that a write was rejected, or that its client has given up. It does not prolong an overload, whose
+// order can itself make an old write wait too long.
+func (b *backlog) noteLoss(now time.Duration) {
+	if now-b.lastLoss > lossGapMax {
+		b.losses = 0
+	}
+	b.losses++
+	b.lastLoss = now
+	if b.losses >= overloadLosses && now >= b.overloadedUntil {
 		b.overloadedUntil = now + overloadDuration
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -87,9 +88,22 @@ func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (_ inboun
 		return inbound.RecordReply{}, cmp.Or[error](outbound.WaitError(ctx, ErrOverloaded), ErrOverloaded)
 	}
 	defer func() { q.finish(ctx, w, err) }()
+	if !isSafeToRepeat(req) {
+		return q.next.Record(ctx, req)
+	}
 	underWay, cancel := outlastClient(ctx)
 	defer cancel()
 	return q.next.Record(underWay, req)
+}
+
+// isSafeToRepeat reports whether a write counts once if it is stored, and its client sends it again. Any other write
+// must end with its client: if it only waits for a leader, it is then not stored.
+func isSafeToRepeat(req inbound.RecordRequest) bool {
+	if req.Idempotency != nil {
+		return true
+	}
+	isUntimed := func(o metric.Observation) bool { return !o.Timed() }
+	return (req.Rule.Replaces() || req.Rule.IsMerge()) && !slices.ContainsFunc(req.Observations, isUntimed)
 }
 
 // outlastClient returns a context that ends with ctx, except if the client leaves from now on. Canceling a write would
@@ -136,7 +150,7 @@ func (q *Queue) withdraw(w *write) (wasWaiting bool) {
 	defer q.mu.Unlock()
 	wasWaiting = q.mu.waiting.remove(w)
 	if wasWaiting {
-		q.mu.waiting.noteOverload(q.clock.Monotonic())
+		q.mu.waiting.noteLoss(q.clock.Monotonic())
 	}
 	return wasWaiting
 }
@@ -160,7 +174,7 @@ func (q *Queue) finish(ctx context.Context, w *write, err error) {
 	q.mu.underWay -= w.samples
 	q.mu.lastEnd = q.clock.Monotonic()
 	if ctx.Err() != nil && !q.mu.waiting.isEmpty() {
-		q.mu.waiting.noteOverload(q.mu.lastEnd)
+		q.mu.waiting.noteLoss(q.mu.lastEnd)
 	}
 	stored := err == nil
 	if stored {

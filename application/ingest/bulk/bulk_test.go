@@ -17,7 +17,10 @@ import (
 )
 
 var (
-	large = inbound.RecordRequest{Observations: make([]metric.Observation, 100_000)}
+	large = inbound.RecordRequest{
+		Observations: make([]metric.Observation, 100_000),
+		Idempotency:  &inbound.Idempotency{},
+	}
 	small = inbound.RecordRequest{Observations: large.Observations[:500]}
 )
 

@@ -3,6 +3,7 @@ package bulk_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/application/ingest/bulk"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
@@ -29,7 +33,7 @@ const (
 )
 
 func batchOf(samples int) inbound.RecordRequest {
-	return inbound.RecordRequest{Observations: large.Observations[:samples]}
+	return inbound.RecordRequest{Observations: large.Observations[:samples], Idempotency: large.Idempotency}
 }
 
 // crowd is the clients of a queue before a narrow link. Each has an endless backlog, and sends until stop is called.
@@ -235,6 +239,13 @@ func TestLongQueueIsNotRejected(t *testing.T) {
 		running.Wait()
 		time.Sleep(time.Minute)
 	})
+	f(750, inbound.LargeWriteSamples, func(ctx context.Context, q *bulk.Queue) { // one client leaves
+		time.AfterFunc(time.Second, func() {
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			_, _ = q.Record(ctx, large)
+		})
+	})
 }
 
 func TestOnlyAMissingLeaderAdmitsAll(t *testing.T) {
@@ -286,4 +297,34 @@ func TestWhatEndsAWriteUnderWay(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		return ctx, func() { cancel(errors.New("stopping")) }
 	}, context.Canceled)
+}
+
+// TestOnlyRepeatableWritesOutlastTheirClient: a client that has left sends its write again, which must not count twice.
+func TestOnlyRepeatableWritesOutlastTheirClient(t *testing.T) {
+	f := func(name string, rule write.Rule, o metric.Observation, want error) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			q := bulk.NewQueue(&link{samplesPerSecond: 5000}, states.Clock{}, states.Clock{})
+			ctx, leave := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second, leave)
+			observations := slices.Repeat([]metric.Observation{o}, inbound.LargeWriteSamples)
+			_, err := q.Record(ctx, inbound.RecordRequest{Observations: observations, Rule: rule})
+			if !errors.Is(err, want) {
+				t.Errorf("%s: error %v, want %v", name, err, want)
+			}
+		})
+	}
+	var untimed metric.Observation
+	series, err := metric.ParseSeriesKey("m")
+	if err != nil {
+		t.Fatal(err)
+	}
+	timed, err := metric.NewObservationAt(series, 1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f("native samples", write.Append, timed, context.Canceled)
+	f("lines without timestamps", write.Overwrite, untimed, context.Canceled)
+	f("lines with timestamps", write.Overwrite, timed, nil)
+	f("an import", write.Merge(merge.Replace), timed, nil)
 }
