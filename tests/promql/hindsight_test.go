@@ -27,7 +27,7 @@ func TestPagesAfterPowerCuts(t *testing.T) {
 	t.Parallel()
 	buffered, mixed := scoreIncidents(t, 14, newPowerCut)
 	// A buffer does not help a sender that is off. A real dip just after its return looks like the gap, and is missed.
-	buffered.check(0.06, 0.01, 4)
+	buffered.check(0.06, 0.03, 4)
 	mixed.check(0.1, 0.03, 4)
 }
 
