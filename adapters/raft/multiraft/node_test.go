@@ -16,9 +16,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/hang"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/progress"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -481,4 +483,53 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 			t.Fatalf("%s: err=%v", name, err)
 		}
 	}
+}
+
+// blockingLoop blocks at the end of a Raft step while its gate is set.
+type blockingLoop struct {
+	progress.Loop
+	gate *atomic.Pointer[chan struct{}]
+}
+
+func (l blockingLoop) Watch(kind hang.Kind, subject string) progress.Loop {
+	if l.Loop = progress.Watch(nil, kind, subject); kind != hang.Raft {
+		return l.Loop
+	}
+	return l
+}
+
+func (l blockingLoop) End() {
+	if gate := l.gate.Load(); gate != nil {
+		<-*gate
+	}
+}
+
+func TestOverdueStepRejectsRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rig, cfg := newRig(1)
+		var gate atomic.Pointer[chan struct{}]
+		cfg.Watchdog = blockingLoop{gate: &gate}
+		rig.run(t, cfg)
+		rig.serving(t)
+		time.Sleep(time.Second)
+		returns := make(chan struct{})
+		gate.Store(&returns)
+		f := func(want error) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), hang.Raft.Allowance())
+			defer cancel()
+			if _, err := rig.node.Propose(ctx, 0, []byte("x")); !errors.Is(err, want) {
+				t.Errorf("Propose = %v, want %v", err, want)
+			}
+		}
+		f(outbound.ErrAmbiguous)
+		f(outbound.ErrNotProposed)
+		if err := rig.node.fence(t.Context(), rig.node.groups.Load().list); !errors.Is(err, errNoReadLeader) {
+			t.Errorf("fence = %v, want %v", err, errNoReadLeader)
+		}
+		close(returns)
+		synctest.Wait()
+		f(nil)
+		rig.close(t)
+	})
 }

@@ -60,7 +60,7 @@ func (n *Node) request(ctx context.Context, g *group, event func(Ticket) Event) 
 // event.
 func (n *Node) offer(g *group, e Event, ticket Ticket, w *waiter) error {
 	switch {
-	case n.stopping.Load():
+	case n.stopping.Load() || g.isStuck():
 		return outbound.ErrNotProposed
 	case g.offer(e, ticket, w):
 		return nil
@@ -177,6 +177,10 @@ func (n *Node) fence(ctx context.Context, pending []*group) error {
 	var failed []shard.ID
 	var cause error
 	for i, g := range pending {
+		if g.isStuck() {
+			failed, cause = append(failed, shardOf(g)), errImpaired
+			continue
+		}
 		t := first + Ticket(i)
 		if !g.offer(Read{Ticket: t, Deadline: deadline}, t, w) {
 			if n.stopping.Load() || g.closed.Load() {

@@ -23,6 +23,7 @@ type group struct {
 	settled   bool         // as last published; guarded by stepping
 	solo      atomic.Bool  // reads need no confirmation: see Status.Solo
 	confirmed atomic.Int64 // start of the newest confirmed fence, on the node's clock; 0: none
+	stepBegan atomic.Int64 // of the running step, on the node's clock; 0: none
 	closed    atomic.Bool  // the group is not stepped any more; set under mu
 
 	stepping sync.Mutex // held while a worker steps the group
@@ -136,9 +137,11 @@ func (g *group) step(out *Effects) error {
 	}
 	g.mu.Unlock()
 
+	now := g.node.cfg.Clock.Monotonic()
+	g.stepBegan.Store(int64(now))
 	g.stepLoop.Begin()
 	out.Reset()
-	if err := g.core.Step(g.node.cfg.Clock.Monotonic(), events, out); err != nil {
+	if err := g.core.Step(now, events, out); err != nil {
 		return err
 	}
 	// Publish before any message or result is sent: its receiver may become a voter, or read the status.
@@ -159,6 +162,7 @@ func (g *group) step(out *Effects) error {
 			Msg("this replica may have led before the restart, so it abstains until it knows which log is the longest")
 	}
 	g.stepLoop.End()
+	g.stepBegan.Store(0)
 
 	clear(events)
 	g.mu.Lock()
@@ -170,6 +174,13 @@ func (g *group) step(out *Effects) error {
 	}
 	g.mu.Unlock()
 	return nil
+}
+
+// isStuck reports whether the running step is overdue. The core can then reject no request, so that would wait for its
+// deadline instead of going to another replica.
+func (g *group) isStuck() bool {
+	began := time.Duration(g.stepBegan.Load())
+	return began > 0 && g.node.cfg.Clock.Monotonic()-began >= hang.Raft.Allowance()
 }
 
 // publish copies the core's status, and its members when they may have changed, to where other goroutines read them.
