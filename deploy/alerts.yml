@@ -148,7 +148,7 @@ groups:
         expr: max by (node, step) (raftmetrics_step_overdue_seconds)
         labels: {severity: critical}
         annotations:
-          summary: "the step {{ $labels.step }} on {{ $labels.node }} has made no progress for {{ $value | humanizeDuration }}: restart that node"
+          summary: "the step {{ $labels.step }} on {{ $labels.node }} has made no progress for {{ $value | humanizeDuration }}: restart that node, unless raftmetrics status names something to fix first"
           runbook: docs/reference/alerts.md#raftmetricsstepoverdue
       - alert: RaftMetricsReplicaBehind
         expr: raftmetrics_shard_committed_index - raftmetrics_shard_applied_index > 1000

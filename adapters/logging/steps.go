@@ -10,7 +10,7 @@ import (
 
 // StepOverdue implements health.StepObserver.
 func (o Observer) StepOverdue(s hang.Step) {
-	o.Logger.Error().Stringer("step", s.Kind).Msg(s.String() + "; restart this node, and report this with its log")
+	o.Logger.Error().Stringer("step", s.Kind).Msg(s.String() + "; /health says whether to restart this node")
 }
 
 // LogStacks implements health.StepObserver. Equal stacks share a line. All in one line would exceed what journald and

@@ -52,7 +52,7 @@ func StepsOverdue(v *ownership.View) string {
 		own := slices.DeleteFunc(slices.Clone(hangs), func(h ownership.Hang) bool { return h.Node != r.Node })
 		switch {
 		case len(own) > 0:
-			nodes = append(nodes, describeHangs(r.Node, own))
+			nodes = append(nodes, describeHangs(v, r.Node, own))
 		case r.Resigned:
 			nodes = append(nodes, fmt.Sprintf("%s has recovered from a hang, and takes its work back within %v",
 				r.Node, ownership.HangHoldDown))
@@ -63,7 +63,7 @@ func StepsOverdue(v *ownership.View) string {
 }
 
 // describeHangs says what hangs on one node, what that means, and what to do.
-func describeHangs(node cluster.NodeID, hangs []ownership.Hang) string {
+func describeHangs(v *ownership.View, node cluster.NodeID, hangs []ownership.Hang) string {
 	effect := "the node keeps serving"
 	steps := make([]string, len(hangs))
 	for i, h := range hangs {
@@ -75,7 +75,18 @@ func describeHangs(node cluster.NodeID, hangs []ownership.Hang) string {
 	if slices.ContainsFunc(hangs, func(h ownership.Hang) bool { return h.Unreplaced }) {
 		effect = "no other node can take over"
 	}
-	return fmt.Sprintf("on %s, %s; %s; restart %[1]s", node, strings.Join(steps, ", and "), effect)
+	return fmt.Sprintf("on %s, %s; %s; %s", node, strings.Join(steps, ", and "), effect, remedyOfHang(v, node))
+}
+
+// remedyOfHang advises a restart, after whatever would make it useless or cost the quorum.
+func remedyOfHang(v *ownership.View, node cluster.NodeID) string {
+	switch {
+	case v.DiskState(node) != ownership.DiskHealthy:
+		return fmt.Sprintf("fix its disk_failed or disk_slow first, and restart %s only if this remains", node)
+	case len(v.Live) < v.Members():
+		return fmt.Sprintf("start the nodes that are down first, and then restart %s", node)
+	}
+	return fmt.Sprintf("restart %s", node)
 }
 
 // HangCheck lets the heartbeat stop while a step hangs whose work no other node has taken over.
@@ -83,9 +94,10 @@ type HangCheck struct{ Reports NodeReports }
 
 // CheckDelivery implements notify.DeliveryChecker.
 func (c HangCheck) CheckDelivery(context.Context) error {
-	for _, h := range c.Reports.View().Hangs() {
+	v := c.Reports.View()
+	for _, h := range v.Hangs() {
 		if h.Unreplaced {
-			return errors.New(describeHangs(h.Node, []ownership.Hang{h}))
+			return errors.New(describeHangs(v, h.Node, []ownership.Hang{h}))
 		}
 	}
 	return nil

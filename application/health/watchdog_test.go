@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/domain/hang"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/progress"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
@@ -135,6 +136,22 @@ func TestStacksAreLoggedOnceForAHang(t *testing.T) {
 		f(hang.Flush, 3, 2)
 		f(hang.Apply, 4, 2)
 	})
+}
+
+func TestRestartIsAdvisedLast(t *testing.T) {
+	reports := fastNodes(t, "a", "b")
+	reports.Live[0].Steps = hang.Steps{{Kind: hang.Flush, Overdue: true}}
+	f := func(want string) {
+		t.Helper()
+		if got := health.StepsOverdue(reports.View()); !strings.HasSuffix(got, want) {
+			t.Errorf("%q, want %q at its end", got, want)
+		}
+	}
+	f("; restart a")
+	reports.Unknown = 1
+	f("; start the nodes that are down first, and then restart a")
+	reports.Live[0].Disk.State = ownership.DiskSlow
+	f("; fix its disk_failed or disk_slow first, and restart a only if this remains")
 }
 
 func TestOverdueStepsNameTheNodeAndStopTheHeartbeat(t *testing.T) {

@@ -107,7 +107,8 @@ func (d *detector) observeFlaps(peerStores bool) (ids []shard.ID) {
 func (d *detector) describeHang(view *ownership.View, peerStores bool) string {
 	for _, h := range view.Hangs() {
 		isAffected := h.Node == d.c.Self || (h.Kind.Class() == hang.Replication && !peerStores)
-		if h.Unreplaced && h.Age >= outageAfter && h.Kind != hang.Flush && isAffected {
+		if h.Unreplaced && h.Age >= outageAfter && h.Kind != hang.Flush && isAffected &&
+			view.DiskState(h.Node) == ownership.DiskHealthy { // A stalled disk explains the outage itself.
 			return fmt.Sprintf("is affected by a hang: on %s, %v; restart %[1]s", h.Node, h.Step)
 		}
 	}
