@@ -516,9 +516,9 @@ func TestOverdueStepRejectsRequests(t *testing.T) {
 		gate.Store(&returns)
 		f := func(want error) {
 			t.Helper()
-			ctx, cancel := context.WithTimeout(t.Context(), hang.Raft.Allowance())
+			ctx, cancel := context.WithTimeout(t.Context(), hang.Raft.Allowance()+2*time.Second)
 			defer cancel()
-			if _, err := rig.node.Propose(ctx, 0, []byte("x")); !errors.Is(err, want) {
+			if _, err := rig.node.Propose(ctx, 0, []byte("x")); !errors.Is(err, want) || ctx.Err() != nil {
 				t.Errorf("Propose = %v, want %v", err, want)
 			}
 		}

@@ -18,6 +18,9 @@ var _ outbound.Replication = (*Node)(nil)
 // errAbandoned is returned to callers that are still waiting when the node stops.
 var errAbandoned = outbound.ErrAmbiguous.WithCause(errStopped)
 
+// errStuck is returned to callers that are still waiting when a step becomes overdue. It may yet handle their events.
+var errStuck = outbound.ErrAmbiguous.WithCause(errImpaired)
+
 // Propose implements outbound.Replication. It also returns Exhausted (proposal_queue_full) and TooLarge
 // (command_too_large); nothing was proposed then.
 func (n *Node) Propose(ctx context.Context, id shard.ID, command []byte) ([]byte, error) {

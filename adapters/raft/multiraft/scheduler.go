@@ -280,9 +280,14 @@ func (g *group) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.closed.Store(true)
+	g.failWaitersLocked(errAbandoned)
+	g.solo.Store(false)
+}
+
+// failWaitersLocked ends the wait of all callers. The caller holds g.mu.
+func (g *group) failWaitersLocked(err error) {
 	for _, w := range g.mu.waiters {
-		w.results <- result{group: g.id, err: errAbandoned}
+		w.results <- result{group: g.id, err: err}
 	}
 	clear(g.mu.waiters)
-	g.solo.Store(false)
 }

@@ -46,6 +46,9 @@ func (n *Node) tickGroups(ctx context.Context) {
 // elections need each tick on time. A leader without peers or callers has no use for ticks.
 func (g *group) tick(count int, now time.Duration) (period time.Duration) {
 	g.mu.Lock()
+	if g.isStuck() {
+		g.failWaitersLocked(errStuck)
+	}
 	switch {
 	case len(g.mu.waiters) > 0:
 		period = TickInterval
