@@ -21,6 +21,7 @@ import (
 type watched struct {
 	*health.Watchdog
 	states.Clock
+	t                     *testing.T
 	paused, steps, stacks atomic.Int64
 }
 
@@ -34,10 +35,10 @@ func (w *watched) LogStacks() { w.stacks.Add(1) }
 
 func (*watched) LongestGap(hang.Kind, time.Duration, time.Duration) {}
 
-func watch(t *testing.T, test func(t *testing.T, w *watched)) {
+func watch(t *testing.T, test func(w *watched)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &watched{}
+		w := &watched{t: t}
 		w.Watchdog = health.NewWatchdog(w, w, w)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -45,76 +46,76 @@ func watch(t *testing.T, test func(t *testing.T, w *watched)) {
 		defer running.Wait()
 		defer cancel()
 		time.Sleep(time.Second / 2) // between two ticks
-		test(t, w)
+		test(w)
 	})
 }
 
 // expect lets time pass, and compares the overdue steps.
-func (w *watched) expect(t *testing.T, after time.Duration, want string) {
-	t.Helper()
+func (w *watched) expect(after time.Duration, want string) {
+	w.t.Helper()
 	time.Sleep(after)
 	if got := fmt.Sprint(w.Late().Overdue()); got != "["+want+"]" {
-		t.Fatalf("overdue: %s, want [%s]", got, want)
+		w.t.Fatalf("overdue: %s, want [%s]", got, want)
 	}
 }
 
 func TestWatchdog(t *testing.T) {
-	watch(t, func(t *testing.T, w *watched) {
+	watch(t, func(w *watched) {
 		loop := w.Watch(hang.Apply, "shard 3")
-		w.expect(t, time.Hour, "") // idle
+		w.expect(time.Hour, "") // idle
 		loop.Begin()
 		ctx := progress.With(t.Context(), loop)
 		for range 100 { // long, but not hung
-			w.expect(t, 19*time.Second, "")
+			w.expect(19*time.Second, "")
 			progress.Advance(ctx)
 		}
 		w.paused.Add(int64(10 * time.Minute))
-		w.expect(t, 20*time.Second, "")
+		w.expect(20*time.Second, "")
 		if late := w.Late(); len(late) != 1 {
 			t.Errorf("late steps %v, want one that peers learn of early", late)
 		}
-		w.expect(t, time.Second, "applying the log of shard 3 has made no progress for 20s")
+		w.expect(time.Second, "applying the log of shard 3 has made no progress for 20s")
 		loop.End()
-		w.expect(t, time.Second, "")
+		w.expect(time.Second, "")
 		loop.Begin()
 		loop.Close()
-		w.expect(t, time.Hour, "")
+		w.expect(time.Hour, "")
 	})
 }
 
 func TestWaitIsOverdueAfterItsTimeout(t *testing.T) {
-	watch(t, func(t *testing.T, w *watched) {
+	watch(t, func(w *watched) {
 		loop := w.Watch(hang.Scraper, "")
 		loop.Begin()
 		loop.Await(5 * time.Minute)
-		w.expect(t, 5*time.Minute+45*time.Second, "")
-		w.expect(t, time.Second, "scraping has made no progress for 5m45s")
+		w.expect(5*time.Minute+45*time.Second, "")
+		w.expect(time.Second, "scraping has made no progress for 5m45s")
 		loop.Advance()
-		w.expect(t, 46*time.Second, "scraping has made no progress for 45s")
+		w.expect(46*time.Second, "scraping has made no progress for 45s")
 	})
 }
 
 func TestWaitForOtherWorkSharesItsProgress(t *testing.T) {
-	watch(t, func(t *testing.T, w *watched) {
+	watch(t, func(w *watched) {
 		var holders progress.Meter
 		holder := holders.Track(t.Context())
 		loop := w.Watch(hang.Flush, "")
 		loop.Begin()
 		stop := loop.Follow(&holders)
 		for range 10 {
-			w.expect(t, 50*time.Second, "")
+			w.expect(50*time.Second, "")
 			progress.Advance(holder)
 		}
-		w.expect(t, 61*time.Second, "a flush has made no progress for 1m0s")
+		w.expect(61*time.Second, "a flush has made no progress for 1m0s")
 		stop()
-		w.expect(t, 50*time.Second, "")
+		w.expect(50*time.Second, "")
 		progress.Advance(holder)
-		w.expect(t, 11*time.Second, "a flush has made no progress for 1m0s")
+		w.expect(11*time.Second, "a flush has made no progress for 1m0s")
 	})
 }
 
 func TestStacksAreLoggedOnceForAHang(t *testing.T) {
-	watch(t, func(t *testing.T, w *watched) {
+	watch(t, func(w *watched) {
 		f := func(kind hang.Kind, wantSteps, wantStacks int64) {
 			t.Helper()
 			w.Watch(kind, "").Begin()

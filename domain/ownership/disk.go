@@ -116,7 +116,7 @@ func (d *DiskDetector) peak() (peak time.Duration) {
 func (d *DiskDetector) isMajority(reports Reports, matches func(Disk) bool) bool {
 	count := 0
 	for _, r := range reports.Live {
-		if r.Node != d.Self && matches(r.Disk) && !r.hasHungReplication() {
+		if r.Node != d.Self && matches(r.Disk) && !hasHungReplication(r.Steps) {
 			count++
 		}
 	}

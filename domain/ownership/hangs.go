@@ -73,23 +73,23 @@ var stepOf = map[Kind]hang.Kind{
 }
 
 // hangsIn reports whether a loop that does such tasks hangs on the node. That counts even if it has not resigned.
-func (r *Report) hangsIn(t Task) bool {
-	if len(r.Steps) == 0 {
+func (n *node) hangsIn(t Task) bool {
+	if len(n.Steps) == 0 {
 		return false
 	}
 	kind, isWatched := stepOf[t.Kind]
-	return isWatched && r.Steps.IsOverdue(kind)
+	return isWatched && n.Steps.IsOverdue(kind)
 }
 
-// hasHungReplication reports whether an apply or a Raft step is overdue on the node.
-func (r *Report) hasHungReplication() bool { return r.Steps.Overdue().Urgency() == hang.Replication }
+// hasHungReplication reports whether an apply or a Raft step is overdue.
+func hasHungReplication(steps hang.Steps) bool { return steps.Overdue().Urgency() == hang.Replication }
 
-func (r *Report) isImpaired() bool { return r.Disk.State == DiskFailed || r.Resigned }
+func (n *node) isImpaired() bool { return n.Disk.State == DiskFailed || n.Resigned }
 
 // HungReplicaNodes returns the live nodes on which the replica of a shard may hang.
 func (r Reports) HungReplicaNodes() (nodes []cluster.NodeID) {
 	for i := range r.Live {
-		if n := &r.Live[i]; n.hasHungReplication() || n.Steps.IsOverdue(hang.Flush) {
+		if n := &r.Live[i]; hasHungReplication(n.Steps) || n.Steps.IsOverdue(hang.Flush) {
 			nodes = append(nodes, n.Node)
 		}
 	}

@@ -52,9 +52,9 @@ func TestHangDetector(t *testing.T) {
 
 func TestRecoveredNodeReturnsLaterUnlessItIsNeeded(t *testing.T) {
 	var d ownership.HangDetector
-	f := func(second time.Duration, want bool, nodes ...string) {
+	f := func(second int, want bool, nodes ...string) {
 		t.Helper()
-		if got := resigns(&d, second*time.Second, nodes...); got != want {
+		if got := resigns(&d, time.Duration(second)*time.Second, nodes...); got != want {
 			t.Errorf("%q at %d s: resigns: %v, want %v", nodes, second, got, want)
 		}
 	}
