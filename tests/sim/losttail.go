@@ -45,6 +45,7 @@ func (r *replica) othersHaveItsLog() bool {
 		if n == r.node {
 			continue
 		}
+		r.must(n.log.sync(), "sync") // Only the model of the log shows a write before its sync.
 		log, err := n.log.Load(r.group)
 		r.must(err, "load")
 		if log.Identity.ReplicaID != uint64(other.ID) || log.Last < own.Last || log.Truncated.Index > own.Last {

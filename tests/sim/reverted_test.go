@@ -14,6 +14,12 @@ import (
 // forScripts runs a script for each seed, on three nodes with one shard, under load and without other faults.
 func forScripts(t *testing.T, script func(w *world)) {
 	t.Helper()
+	forAdjustedScripts(t, func(*swarm) {}, script)
+}
+
+// forAdjustedScripts is forScripts with a change of the drawn settings.
+func forAdjustedScripts(t *testing.T, adjust func(*swarm), script func(w *world)) {
+	t.Helper()
 	for _, seed := range testseed.Range(t, shortened(50)) {
 		result := runWith(t, seed, func() Result {
 			w := newWorld(seed, None, nil)
@@ -23,6 +29,7 @@ func forScripts(t *testing.T, script func(w *world)) {
 				sync: drawn.sync, flush: drawn.flush, keyed: drawn.keyed, storage: drawn.storage,
 				machine: drawn.machine, replica: drawn.replica,
 			}
+			adjust(&w.swarm)
 			if err := w.build(seed); err != nil {
 				return Result{Err: err}
 			}

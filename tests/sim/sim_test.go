@@ -86,10 +86,13 @@ func pastSeeds(t *testing.T) []uint64 {
 	return seeds
 }
 
+// seedOfLostTailDuringWrite takes entries from one log while another has a write that is not synced yet.
+const seedOfLostTailDuringWrite = 849527632
+
 // TestPebble runs a few seeds over the real log store instead of a model of one. Both must come to the
 // same, but for what recovery reads.
 func TestPebble(t *testing.T) {
-	for _, seed := range testseed.Range(t, shortened(20)) {
+	for _, seed := range append(testseed.Range(t, shortened(20)), seedOfLostTailDuringWrite) {
 		var disks []*pebbleDisk
 		result := runWith(t, seed, func() Result {
 			return runOn(seed, None, func(n *node) disk {
