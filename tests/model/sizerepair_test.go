@@ -25,7 +25,7 @@ const (
 
 // TestRepairsUnderSizeLimit gives four nodes that are just within their size limit every wrong reason to expire days,
 // in a random order, and then a right one.
-func TestRepairsUnderSizeLimit(t *testing.T) {
+func TestRepairsUnderSizeLimit(t *testing.T) { //nolint:tparallel // one cluster at a time
 	tier.Long(t)
 	t.Parallel()
 	for _, seed := range testseed.Range(t, 1) {

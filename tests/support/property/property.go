@@ -3,7 +3,7 @@ package property
 
 import (
 	"flag"
-	"fmt"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -28,7 +28,7 @@ func Check(t *testing.T, property func(*rapid.T)) {
 	configured.Do(func() {
 		flag.Visit(func(f *flag.Flag) { delete(settings, f.Name) }) // rapid prints its own flags to repeat one case.
 		for name, value := range settings {
-			if err := flag.Set(name, fmt.Sprint(value)); err != nil {
+			if err := flag.Set(name, strconv.FormatUint(value, 10)); err != nil {
 				t.Fatal(err)
 			}
 		}
