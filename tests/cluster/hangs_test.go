@@ -17,10 +17,10 @@ import (
 // over, and nothing may be lost once the step has returned.
 func TestHungSteps(t *testing.T) {
 	tier.Long(t)
+	t.Parallel()
 	if !nodetest.HasHangs() {
 		t.Skip("-binary needs the build tag hangs")
 	}
-	t.Parallel()
 	for _, kind := range []string{"apply", "raft", "flush", "rule_group", "scraper"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

@@ -3,16 +3,17 @@ package sim
 import (
 	"testing"
 	"time"
-
-	"github.com/raftmetrics/raftmetrics/application/apply"
 )
 
 // TestSlowLinksMakeProgress puts one node or all up to 600 ms away, for good. No read or write may fail and the leader
 // must stay. The usual checks follow over the same links, in half of the runs with a failover.
 func TestSlowLinksMakeProgress(t *testing.T) {
-	// Some seeds draw sessions that expire within a round trip or two. In production they last an hour.
-	lastingSessions := func(s *swarm) { s.machine.SessionIdleMax = apply.SessionIdleMaxDefault }
-	forAdjustedScripts(t, lastingSessions, func(w *world) {
+	// Some seeds draw sessions that expire within a round trip or two, or a log that is too short for a far follower.
+	asInProduction := func(s *swarm) {
+		s.machine.SessionIdleMax = 0
+		s.replica.TrailingEntriesMax = 0
+	}
+	forAdjustedScripts(t, asInProduction, func(w *world) {
 		w.awaitLeader(time.Minute)
 		w.pass(time.Second)
 		far := w.nodes
