@@ -38,6 +38,9 @@ var allowed = append(ratesOfWholeWindows(), []permitted{
 	{"b49fa00", "postgres> SELECT time::date AS day, time::text", "body.rows[0][1]", "a timestamptz has its offset"},
 }...)
 
+// allowedResults lists the differences in the results of TestStatements, which CHANGELOG.md names too.
+var allowedResults []permitted
+
 // ratesOfWholeWindows returns the corrected rate of the releases that divided by a window's whole width.
 func ratesOfWholeWindows() (list []permitted) {
 	for release := range strings.FieldsSeq("301cb36 03c388b 078e8c6 5060d31 b49fa00 135d3516 cb5d82e3 34d7c841") {

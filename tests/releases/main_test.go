@@ -3,7 +3,7 @@
 //
 // testdata has a recording of each release: its binary's responses to the requests then in requests.txt. Whatever a
 // program may have used of such a response must also be in the current one, which may contain more. allowed_test.go
-// lists the differences.
+// lists the differences. testdata/sql has the same for the results of SQL statements: see TestStatements.
 //
 // tests/testdata/versions has what each release stored, which the current program opens and restores: see TestStored.
 package releases

@@ -59,23 +59,29 @@ func TestReleases(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
-			for i, was := range recorded {
-				compare(was.response, replayed[i].response, func(place, difference string) {
-					unseen = slices.DeleteFunc(unseen, func(d permitted) bool {
-						return d.covers(release, was.request, place+" "+difference)
-					})
-					if !slices.ContainsFunc(allowed, func(d permitted) bool {
-						return d.covers(release, was.request, place+" "+difference)
-					}) {
-						t.Errorf("%s\n%s %s", was.request, place, difference)
-					}
-				})
-			}
-			for _, d := range unseen {
-				t.Errorf("allowed_test.go allows a difference that is none any more: %+v", d)
+			compareAll(t, release, recorded, replayed, allowed)
+		})
+	}
+}
+
+// compareAll reports the differences from a recording that are not allowed, and the allowed ones that are missing.
+func compareAll(t *testing.T, release string, recorded, replayed []exchange, allowed []permitted) {
+	t.Helper()
+	unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
+	for i, was := range recorded {
+		compare(was.response, replayed[i].response, func(place, difference string) {
+			unseen = slices.DeleteFunc(unseen, func(d permitted) bool {
+				return d.covers(release, was.request, place+" "+difference)
+			})
+			if !slices.ContainsFunc(allowed, func(d permitted) bool {
+				return d.covers(release, was.request, place+" "+difference)
+			}) {
+				t.Errorf("%s\n%s %s", was.request, place, difference)
 			}
 		})
+	}
+	for _, d := range unseen {
+		t.Errorf("allowed_test.go allows a difference that is none any more: %+v", d)
 	}
 }
 

@@ -1,0 +1,175 @@
+package releases
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+)
+
+// httpMark begins a statement for POST /sql.
+const httpMark = "sql> "
+
+// TestStatements compares the values, types and column names of SQL statements with those of the releases in
+// testdata/sql. With -record it writes a recording instead.
+func TestStatements(t *testing.T) {
+	if *record != "" {
+		recordStatements(t, *record)
+		return
+	}
+	files, err := filepath.Glob("testdata/sql/*.txt")
+	if len(files) == 0 {
+		t.Fatalf("no recordings: %v", err)
+	}
+	s := startWithTables(t)
+	for _, file := range files {
+		release := strings.TrimSuffix(filepath.Base(file), ".txt")
+		_, recorded := load(t, "sql/"+release+".txt")
+		replayed := slices.Clone(recorded)
+		for i := range replayed {
+			replayed[i].response = s.result(t, replayed[i].request)
+		}
+		compareAll(t, release, recorded, replayed, allowedResults)
+	}
+}
+
+func recordStatements(t *testing.T, release string) {
+	t.Helper()
+	statements, err := os.ReadFile("testdata/sql/statements.sql")
+	must(t, err)
+	s := startWithTables(t)
+	var blocks []string
+	for line := range strings.Lines(string(statements)) {
+		if strings.HasPrefix(line, "--") {
+			continue
+		}
+		for _, mark := range []string{httpMark, postgresMark} {
+			e := exchange{request: mark + strings.TrimSpace(line)}
+			e.response = s.result(t, e.request)
+			e.response.body = merged(e.response.body, s.result(t, e.request).body)
+			blocks = append(blocks, e.String())
+		}
+	}
+	must(t, os.WriteFile("testdata/sql/"+release+".txt", []byte(strings.Join(blocks, "\n")), 0o600))
+}
+
+// tables are the metrics that the statements read.
+var tables = []struct {
+	metrics, series string
+	first           string
+	step            time.Duration
+	samples         int
+}{
+	{"cpu mem", "host=web-1,zone=a host=web-10,zone=a host=db-1", "2025-10-25T00:00:00Z", time.Hour, 72},
+	{"cpu_usage", "host=web-1 host=web-2", "2025-11-27T10:30:00Z", 45 * time.Minute, 3},
+	{
+		"watts house_kwh seats line_on used_gb celsius meter_kwh kwh price_cents bytes_total call_ms tokens price " +
+			"quantity order_eur",
+		"device=a,customer=a,line=a,disk=a,room=a,meter=a,port=a,symbol=a,status=failed", "2025-02-28T19:00:00Z",
+		7 * time.Hour, 16,
+	},
+}
+
+func startWithTables(t *testing.T) *server {
+	t.Helper()
+	var lines []string
+	for _, table := range tables {
+		first, err := time.Parse(time.RFC3339, table.first)
+		must(t, err)
+		for metric := range strings.FieldsSeq(table.metrics) {
+			for k, tags := range strings.Fields(table.series) {
+				for i := range table.samples {
+					at := first.Add(time.Duration(i) * table.step).Unix()
+					lines = append(lines, fmt.Sprintf("%s,%s value=%d.1 %d", metric, tags, (i*7+k)%73, at))
+				}
+			}
+		}
+	}
+	s := start(t)
+	written, err := s.exec(t.Context(), "POST /write?precision=s\n"+strings.Join(lines, "\n"))
+	if err != nil || written.status != http.StatusNoContent {
+		t.Fatalf("write: %+v, %v", written, err)
+	}
+	return s
+}
+
+// result returns what programs can rely on in the response to a statement. Rows without an order are sorted.
+func (s *server) result(t *testing.T, request string) (a response) {
+	t.Helper()
+	var err error
+	if statement, is := strings.CutPrefix(request, httpMark); is {
+		a, err = s.resultOverHTTP(t.Context(), statement)
+	} else {
+		a, err = s.exec(t.Context(), request)
+	}
+	if err != nil {
+		t.Fatalf("%s: %v", request, err)
+	}
+	if a.rejected() {
+		return response{status: a.status}
+	}
+	body, _ := a.body.(map[string]any)
+	if rows, _ := body["rows"].([]any); !strings.Contains(request, "ORDER BY") {
+		slices.SortFunc(rows, func(a, b any) int { return strings.Compare(encode(a), encode(b)) })
+	}
+	return a
+}
+
+// resultOverHTTP returns the columns with their types in Arrow, the rows as the lines of the JSON, and the warnings.
+func (s *server) resultOverHTTP(ctx context.Context, statement string) (a response, err error) {
+	columns, rows, warnings := []any{}, []any{}, 0
+	a.status, err = s.post(ctx, "json", statement, func(r *http.Response) error {
+		text, err := io.ReadAll(r.Body)
+		for line := range strings.Lines(string(text)) {
+			if line = strings.Trim(line, "[],\t\n"); line != "" {
+				rows = append(rows, line)
+			}
+		}
+		warnings = len(r.Header.Values("X-RaftMetrics-Warning"))
+		return err
+	})
+	if err != nil || a.status != http.StatusOK {
+		return a, err
+	}
+	a.status, err = s.post(ctx, "arrow", statement, func(r *http.Response) error {
+		reader, err := ipc.NewReader(r.Body)
+		if err != nil {
+			return err
+		}
+		defer reader.Release()
+		for _, field := range reader.Schema().Fields() {
+			columns = append(columns, fmt.Sprint(field.Name, " ", field.Type))
+		}
+		_, err = io.Copy(io.Discard, r.Body)
+		return err
+	})
+	a.body = map[string]any{"columns": columns, "rows": rows, "warnings": fmt.Sprint(warnings)}
+	return a, err
+}
+
+// post sends a statement, and passes a successful response to read.
+func (s *server) post(ctx context.Context, format, statement string, read func(*http.Response) error) (int, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url+"/sql?format="+format,
+		strings.NewReader(statement))
+	if err != nil {
+		return 0, err
+	}
+	req.Header.Set("Authorization", "Bearer "+s.token)
+	resp, err := s.client.Do(req)
+	if err != nil {
+		return 0, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		err = read(resp)
+	}
+	return resp.StatusCode, errors.Join(err, resp.Body.Close())
+}
