@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -33,6 +34,7 @@ type bucket struct {
 	partBytes int    // the least size of the parts of an upload
 	secrets   []string
 
+	stallTimeout       time.Duration
 	conditionsOptional bool
 	lacksConditions    atomic.Bool // the service has said so, and they are optional
 }
@@ -55,6 +57,7 @@ func newBucket(name, prefix string, options Options) (outbound.ObjectStore, erro
 		address: address(strings.TrimSuffix("s3://"+name+"/"+prefix, "/")),
 		client:  client, name: name, partBytes: partBytesMin,
 		secrets:            []string{options.SecretAccessKey, options.SessionToken},
+		stallTimeout:       options.StallTimeout,
 		conditionsOptional: options.ConditionsOptional,
 	}
 	if prefix != "" {
@@ -84,6 +87,7 @@ func newClient(options Options) (*minio.Core, error) {
 	}
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // Queries fetch in bursts, and handshakes take round trips.
 	transport.ExpectContinueTimeout = continueTimeout
+	transport.ResponseHeaderTimeout = 0 // stallTransport has the limit, which is longer for a completion.
 	watched := stallTransport{next: transport, timeout: options.StallTimeout}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: keys, Secure: secure, Region: options.Region, MaxRetries: requestAttempts,

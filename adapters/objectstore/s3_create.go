@@ -55,6 +55,7 @@ type upload struct {
 	token string // random, stored with the object
 	id    string // of the multipart upload, once there is one
 	parts []minio.CompletePart
+	bytes int64 // of the parts
 }
 
 // Create implements outbound.ObjectStore.
@@ -176,15 +177,8 @@ func (u *upload) putPart(ctx context.Context, content []byte) (err error) {
 		return b.failed(ctx, "write", u.name, err)
 	}
 	u.parts = append(u.parts, minio.CompletePart{PartNumber: part.PartNumber, ETag: part.ETag})
+	u.bytes += int64(len(content))
 	return nil
-}
-
-func (u *upload) complete(ctx context.Context, options minio.PutObjectOptions) error {
-	_, err := u.store.client.CompleteMultipartUpload(ctx, u.store.name, u.key, u.id, u.parts, options)
-	if err == nil {
-		u.id = ""
-	}
-	return err
 }
 
 // settle returns the outcome of the request that creates the object. If the response to its first attempt was lost, the

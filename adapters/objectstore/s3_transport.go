@@ -21,6 +21,10 @@ type stallTransport struct {
 // RoundTrip implements http.RoundTripper.
 func (t stallTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
+	if c := completionOf(ctx); c != nil {
+		c.attempts.Add(1)
+		t.timeout = c.timeout
+	}
 	timer := time.AfterFunc(t.timeout, func() { cancel(stalled(t.timeout)) })
 	defer timer.Stop()
 	defer progress.Advance(ctx)
@@ -74,7 +78,7 @@ func (r *requestBody) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	r.timer.Reset(r.timeout)
-	progress.Advance(r.ctx)
+	progress.Await(r.ctx, r.timeout)
 	return r.ReadCloser.Read(b)
 }
 

@@ -109,5 +109,11 @@ func Advance(ctx context.Context) {
 	}
 }
 
+// Await is Advance before a wait that has a timeout; see Loop.Await.
+func Await(ctx context.Context, timeout time.Duration) {
+	Advance(ctx)
+	scopeOf(ctx).loop.Await(timeout)
+}
+
 // Follow is Loop.Follow for the step of a context.
 func Follow(ctx context.Context, m *Meter) (stop func()) { return scopeOf(ctx).loop.Follow(m) }

@@ -44,6 +44,7 @@ const (
 	LoseResponse  Effect = "lose response"  // executes the request, and closes the connection without a response
 	CutResponse   Effect = "cut response"   // closes the connection in the middle of the response's body
 	StallResponse Effect = "stall response" // sends half of the response's body, and then nothing
+	ConfirmOnly   Effect = "confirm only"   // responds to Complete with success, but creates no object
 
 	RefuseConditions Effect = "refuse conditions" // responds 501 NotImplemented to a request with If-None-Match
 	IgnoreConditions Effect = "ignore conditions" // executes the request without its If-None-Match
@@ -124,6 +125,8 @@ func (s *Server) serveWithFaults(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusForbidden, "AccessDenied")
 	case ErrorIn200:
 		writeError(w, http.StatusOK, "InternalError")
+	case ConfirmOnly:
+		w.Write([]byte("<CompleteMultipartUploadResult><Bucket>bucket</Bucket></CompleteMultipartUploadResult>"))
 	case RefuseConditions:
 		if r.Header.Get("If-None-Match") != "" {
 			writeError(w, http.StatusNotImplemented, "NotImplemented")
