@@ -125,7 +125,7 @@ func (a *parameters) where(p *selection, f filtering) string {
 		text = "metric_id >= " + a.bind(int64(p.metrics.ids[0])) + " AND metric_id <= " +
 			a.bind(int64(p.metrics.ids[n-1]))
 		if f == filterNone {
-			text += " AND list_contains(" + list(a, p.metrics.ids) + ", metric_id)"
+			text += " AND " + isListed("metric_id", list(a, p.metrics.ids))
 		}
 	} else {
 		text += a.bind(int64(p.metric))
@@ -140,16 +140,20 @@ func (a *parameters) where(p *selection, f filtering) string {
 	case filterOne:
 		text += " AND series_id = " + a.bind(int64(p.ids[0]))
 	case filterFew:
-		text += " AND list_contains(" + list(a, p.ids) + ", series_id)"
+		text += " AND " + isListed("series_id", list(a, p.ids))
 	case filterList:
 		if groups, shift := groupsOf(p.ids); groups != nil {
-			text += " AND list_contains(" + list(a, groups) + ", series_id >> " + a.bind(shift) + ")"
+			text += " AND " + isListed("series_id >> "+a.bind(shift), list(a, groups))
 		}
 		text += " AND series_id IN (" + a.listed(p.ids) + ")"
 	case filterNone, filterRange:
 	}
 	return text
 }
+
+// isListed returns the condition that a list has a value. DuckDB checks it before it reads the other columns, unlike IN
+// and list_contains.
+func isListed(value, values string) string { return "list_position(" + values + ", " + value + ") > 0" }
 
 // groupsOf returns at most fewMax distinct values of id >> shift that cover the ascending ids. With them DuckDB skips
 // the series between a few hosts, however many each host has. They are nil unless they skip half of the range.
