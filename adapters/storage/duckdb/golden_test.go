@@ -125,7 +125,12 @@ func storeGoldenFile(t *testing.T, format int, path string) {
 
 func extractGoldenFile(t *testing.T, format int, path string) {
 	t.Helper()
-	compressed, err := os.ReadFile(goldenFile(format))
+	extractFile(t, goldenFile(format), path)
+}
+
+func extractFile(t *testing.T, from, path string) {
+	t.Helper()
+	compressed, err := os.ReadFile(from)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -107,8 +107,9 @@ type File struct {
 	retired    bool
 
 	// These are guarded by writing.
-	lastWriteFailed bool
-	attachment      attachment
+	lastWriteFailed  bool
+	areNaNsProtected bool // see protectNaNs
+	attachment       attachment
 }
 
 // New returns the head in the directory of a shard. Call Open or OpenReceived before it is shared.

@@ -45,12 +45,13 @@ func (w Writer) writeOnce(ctx context.Context, job Job) error {
 			return failure.ErrReplaced
 		}
 		err := l.WithMergesMax(ctx, w.mergesMax(), func() error {
-			// The file is upgraded to the newest format that all cluster members can read.
-			to := max(w.Format(), w.options.Format(), job.Format)
-			if err := w.upgrade(ctx, l, w.Format(), to); err != nil {
+			if err := w.protectNaNs(ctx, l); err != nil {
 				return err
 			}
-			w.format.Store(int64(to))
+			// The file is upgraded to the newest format that all cluster members can read.
+			if err := w.raiseFormat(ctx, l, max(w.options.Format(), job.Format)); err != nil {
+				return err
+			}
 			return job.Run(ctx, l)
 		})
 		w.lastWriteFailed = err != nil
@@ -61,6 +62,15 @@ func (w Writer) writeOnce(ctx context.Context, job Job) error {
 		_ = w.Reopen(ctx) // On failure, the next user of the file retries and reports the error.
 	}
 	return err
+}
+
+// raiseFormat converts the file to a format, unless it has that or a later one.
+func (w Writer) raiseFormat(ctx context.Context, l session.Lease, to shardfile.Format) error {
+	if err := w.upgrade(ctx, l, w.Format(), to); err != nil {
+		return err
+	}
+	w.format.Store(int64(max(w.Format(), to)))
+	return nil
 }
 
 // mergeBytes is the free disk space that one merge of row groups requires: twice what it writes.

@@ -197,7 +197,10 @@ func (f *Files) ChangeCluster(ctx context.Context, directory string, id shard.ID
 	}
 	for _, path := range paths {
 		err = f.with(ctx, path, "", func(catalog string) error {
-			return shardfile.ChangeCluster(ctx, f.conn, catalog, id, from, to)
+			// A merge of row groups could drop the bits of NaNs that an earlier release has stored.
+			return f.conn.WithMergesMax(ctx, 0, func() error {
+				return shardfile.ChangeCluster(ctx, f.conn, catalog, id, from, to)
+			})
 		})
 		if err != nil {
 			return err

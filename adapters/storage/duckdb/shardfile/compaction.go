@@ -70,16 +70,16 @@ func Copy(ctx context.Context, c *engine.Conn, from, to string, compactions [][]
 			return err
 		}
 		for _, t := range tables {
-			if t.name == "runs" || !hasTable(e.format, t.name) {
+			if t.name == "runs" || t.name == "newest" || !hasTable(e.format, t.name) {
 				continue
 			}
 			where := uncompacted(t.name, compactions)
-			if t.name == "newest" {
-				where = " WHERE rowid IN (" + newestRows(from) + ")"
-			}
 			if err := c.Exec(ctx, "INSERT INTO "+to+"."+t.name+" SELECT * FROM "+from+"."+t.name+where); err != nil {
 				return err
 			}
+		}
+		if err := e.copyNewest(to); err != nil {
+			return err
 		}
 		for _, runs := range compactions {
 			if err := e.writeCompacted(to, runs); err != nil {

@@ -73,7 +73,7 @@ func (w *endedWriter) reopen() error {
 	if err != nil {
 		return fmt.Errorf("reopen ended series: %w", err)
 	}
-	return w.writeNewest(samples)
+	return w.writeNewest(w.database, samples)
 }
 
 // dropEmptied deletes the rows whose newest sample was deleted or has expired. These series have no samples left, since

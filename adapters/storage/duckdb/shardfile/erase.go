@@ -315,5 +315,5 @@ func (e *eraser) writeFound(found map[catalog.SeriesID]Newest) error {
 	for _, id := range slices.Sorted(maps.Keys(found)) {
 		rows = append(rows, newest{id, found[id]})
 	}
-	return e.writeNewest(rows)
+	return e.writeNewest(e.database, rows)
 }

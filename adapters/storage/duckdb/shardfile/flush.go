@@ -3,13 +3,10 @@ package shardfile
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -56,29 +53,6 @@ func WriteFlush(
 	return done, writeState(ctx, c, database, state)
 }
 
-// newest is the newest sample of a series in one flush.
-type newest struct {
-	series catalog.SeriesID
-	Newest
-}
-
-// negativeZero is the NaN that represents -0 in the table newest, because DuckDB's compression treats -0 as 0. No
-// sample has this NaN.
-var negativeZero = math.Float64frombits(math.Float64bits(metric.NaN) + 1)
-
-// writeNewest adds rows to the table newest.
-func (e *eraser) writeNewest(all []newest) error {
-	return appendRows(e.ctx, e.conn, e.database, "newest", len(all), func(b engine.Batch, first, rows int) {
-		ids, times, values, gens := b.Int64s(0), b.Int64s(1), b.Float64s(2), b.Int64s(3)
-		for row, n := range all[first : first+rows] {
-			ids[row], times[row], values[row], gens[row] = int64(n.series), n.At, n.Value, n.gen
-			if e.format >= FormatChunks && n.Value == 0 && math.Signbit(n.Value) {
-				values[row] = negativeZero
-			}
-		}
-	})
-}
-
 // writeGenerations writes generations, and removes what they delete or replace. It updates the next numbers of state.
 func writeGenerations(e *eraser, state *State, generations []*memtable.Generation) error {
 	ctx, c, database := e.ctx, e.conn, e.database
@@ -115,9 +89,9 @@ func writeGenerations(e *eraser, state *State, generations []*memtable.Generatio
 		return err
 	}
 	observed = slices.DeleteFunc(observed, func(n newest) bool { return !list.has(n.series) })
-	err = e.writeNewest(observed)
+	err = e.writeNewest(database, observed)
 	if err == nil && before.newest+len(observed) > newestRowsPerSeries*max(list.count(), engine.RowsMax()) {
-		err = compactNewest(ctx, c, database)
+		err = e.compactNewest(database)
 	}
 	if err != nil {
 		return fmt.Errorf("newest samples: %w", err)
@@ -142,17 +116,4 @@ func eraseFor(e *eraser, generations []*memtable.Generation, replacing bool) (un
 		}
 	}
 	return r.unchanged, e.finish()
-}
-
-// newestRowsPerSeries bounds the rows of newest samples per series.
-const newestRowsPerSeries = 4
-
-// compactNewest deletes all but the newest row of each series.
-func compactNewest(ctx context.Context, c *engine.Conn, database string) error {
-	return c.Exec(ctx, "DELETE FROM "+database+".newest WHERE rowid NOT IN ("+newestRows(database)+")")
-}
-
-// newestRows selects the newest row of each series.
-func newestRows(database string) string {
-	return "SELECT arg_max(rowid, {'ts': ts, 'gen': gen}) FROM " + database + ".newest GROUP BY series_id"
 }

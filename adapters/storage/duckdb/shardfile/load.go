@@ -75,30 +75,6 @@ func loadMetrics(ctx context.Context, c *engine.Conn, database string, table *me
 	return nil
 }
 
-// LoadNewest restores the newest sample of every series. Each flush has written one for each of its series.
-func LoadNewest(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
-	series := table.Series()
-	err := c.Stream(ctx, "SELECT series_id, ts, value FROM "+database+".newest ORDER BY gen", nil,
-		func(chunk engine.DataChunk) error {
-			ids, times, values := chunk.Int64s(0), chunk.Int64s(1), chunk.Float64s(2)
-			for row, id := range ids {
-				if id < 0 || id > math.MaxUint32 || !series.Has(catalog.SeriesID(id)) {
-					return fmt.Errorf("newest sample of series %d: %w", id, ErrContent)
-				}
-				p := memtable.Point{At: times[row], Value: values[row]}
-				if p.Equal(memtable.Point{At: p.At, Value: negativeZero}) {
-					p.Value = math.Copysign(0, -1)
-				}
-				table.Observe(catalog.SeriesID(id), p)
-			}
-			return nil
-		})
-	if err != nil {
-		return fmt.Errorf("read newest samples: %w", err)
-	}
-	return nil
-}
-
 // selectAllBlocks begins a statement that reads every column.
 const selectAllBlocks = "SELECT count(*), bit_xor(hash(COLUMNS(*))) FROM "
 

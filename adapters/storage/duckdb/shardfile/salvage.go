@@ -35,7 +35,7 @@ func Salvage(
 	}
 	s := salvager{from: from, damaged: map[string]bool{}}
 	for _, t := range tables {
-		if !hasTable(format, t.name) || t.name == "meta" || t.name == "state" {
+		if !hasTable(format, t.name) || t.name == "meta" || t.name == "state" || t.name == "points" {
 			continue
 		}
 		whole, err := copyReadable(ctx, c, from+"."+t.name, to+"."+t.name)
@@ -44,6 +44,11 @@ func Salvage(
 		}
 		s.damaged[t.name] = !whole
 	}
+	whole, err := salvagePoints(ctx, c, from, to, format)
+	if err != nil {
+		return shard.Loss{}, fmt.Errorf("salvage the table points: %w", err)
+	}
+	s.damaged["points"] = !whole
 	// Without runs, the samples that another table has lost could not be listed.
 	if s.lacks("runs") && s.lacks("points", "packs", "series", "ended") {
 		return shard.Loss{}, fmt.Errorf("the description of the samples is damaged: %w", ErrContent)
@@ -155,7 +160,7 @@ func (s *salvager) countRuns() (map[runKey]Run, error) {
 // lost: a series without one would be removed, and the log's later series would get other numbers.
 func (s *salvager) repairNewest() error {
 	if !s.lacks("newest", "series") {
-		return nil
+		return s.compactNewest(s.from) // The copy may have dropped the bits of NaNs without shadows.
 	}
 	if err := s.exec("DELETE FROM " + s.database + ".newest"); err != nil {
 		return err

@@ -21,20 +21,30 @@ func (r rowRange) of(table string) string {
 
 // copyReadable copies the rows of a table that lie in intact blocks, in their order, and reports whether that is all.
 func copyReadable(ctx context.Context, c *engine.Conn, from, to string) (whole bool, err error) {
-	all := rowRange{}
-	if all.end, err = rowIDEnd(ctx, c, from); err != nil {
-		return false, err
-	}
-	readable, err := appendReadable(ctx, c, from, all, nil)
+	readable, whole, err := readableRows(ctx, c, from)
 	if err != nil {
 		return false, err
 	}
-	for _, r := range readable {
+	return whole, copyRows(ctx, c, from, to, readable)
+}
+
+// readableRows returns the rows of a table that lie in intact blocks, and whether that is all.
+func readableRows(ctx context.Context, c *engine.Conn, table string) (readable []rowRange, whole bool, err error) {
+	all := rowRange{}
+	if all.end, err = rowIDEnd(ctx, c, table); err != nil {
+		return nil, false, err
+	}
+	readable, err = appendReadable(ctx, c, table, all, nil)
+	return readable, len(readable) == 1 && readable[0] == all, err
+}
+
+func copyRows(ctx context.Context, c *engine.Conn, from, to string, ranges []rowRange) error {
+	for _, r := range ranges {
 		if err := c.Exec(ctx, "INSERT INTO "+to+" SELECT * FROM "+r.of(from)); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return len(readable) == 1 && readable[0] == all, nil
+	return nil
 }
 
 // rowIDEnd returns the row ID after the last of a table. It reads no column.
