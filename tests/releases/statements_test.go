@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -124,6 +125,9 @@ func (s *server) result(t *testing.T, request string) (a response) {
 	return a
 }
 
+// nullableField matches what only some versions of Arrow's library write in the type of a struct.
+var nullableField = regexp.MustCompile(`([^,]) nullable`)
+
 // resultOverHTTP returns the columns with their types in Arrow, the rows as the lines of the JSON, and the warnings.
 func (s *server) resultOverHTTP(ctx context.Context, statement string) (a response, err error) {
 	columns, rows, warnings := []any{}, []any{}, 0
@@ -147,7 +151,7 @@ func (s *server) resultOverHTTP(ctx context.Context, statement string) (a respon
 		}
 		defer reader.Release()
 		for _, field := range reader.Schema().Fields() {
-			columns = append(columns, fmt.Sprint(field.Name, " ", field.Type))
+			columns = append(columns, field.Name+" "+nullableField.ReplaceAllString(field.Type.String(), "$1"))
 		}
 		_, err = io.Copy(io.Discard, r.Body)
 		return err

@@ -59,14 +59,14 @@ func TestArrowHasEveryType(t *testing.T) {
 		{`'\xFF'::BLOB`, "binary", "/w=="},
 		{"DATE '2026-01-02'", "date32", "2026-01-02"},
 		{"TIME '01:02:03.5'", "time64[us]", "01:02:03.500000"},
-		{"TIMESTAMP '2026-01-02 03:04:05.000006'", "timestamp[us]", "2026-01-02T03:04:05.000006Z"},
+		{"TIMESTAMP '2026-01-02 03:04:05.000006'", "timestamp[us]", "2026-01-02T03:04:05.000006"},
 		{"TIMESTAMPTZ '2026-01-02 03:04:05+01'", "timestamp[us, tz=UTC]", "2026-01-02T02:04:05Z"},
 		{"INTERVAL '1 month 2 days'", "month_day_nano_interval", `{"months":1,"days":2,"nanoseconds":0}`},
 		{"'6ba7b810-9dad-11d1-80b4-00c04fd430c8'::UUID", "utf8", "6ba7b810-9dad-11d1-80b4-00c04fd430c8"},
 		{"'b'::ENUM ('a', 'b')", "dictionary<values=utf8, indices=uint8, ordered=false>", "b"},
 		{"[1, 2]", "list<l: int32, nullable>", "[1,2]"},
 		{"[1, 2]::INT[2]", "fixed_size_list<: int32, nullable>[2]", "[1,2]"},
-		{"{'a': 1, 'b': 'x'}", "struct<a: int32, b: utf8>", `{"a":1,"b":"x"}`},
+		{"{'a': 1, 'b': 'x'}", "struct<a: int32 nullable, b: utf8 nullable>", `{"a":1,"b":"x"}`},
 		{"MAP {'k': 1}", "map<utf8, int32, items_nullable>", `[{"key":"k","value":1}]`},
 	}
 	var with, without []string
