@@ -19,8 +19,9 @@ type page struct {
 	Imported *page `json:"imported,omitempty"`
 	// Version2 likewise hides a page from the releases before that version. It may contain Imported.
 	Version2 *page `json:"version2,omitempty"`
-	// Version3 takes the place of Version2 for a page of that version.
+	// Version3 and Version4 take the place of Version2 for a page of their version.
 	Version3 *page `json:"version3,omitempty"`
+	Version4 *page `json:"version4,omitempty"`
 }
 
 // placeholders are what older releases show of an imported dashboard. Every release rejects a chart without queries,
@@ -92,6 +93,8 @@ func encode(d inbound.Dashboard) (outbound.Document, error) {
 	case 3:
 		// A request that replaces only the charts must keep the rest, also on an older node.
 		content = &page{Charts: versionPlaceholders, Variables: variables, Omitted: omitted, Version3: content}
+	case 4:
+		content = &page{Charts: versionPlaceholders, Variables: variables, Omitted: omitted, Version4: content}
 	}
 	encoded, err := json.Marshal(content)
 	if err != nil {
@@ -105,7 +108,7 @@ func decode(d outbound.Document) (inbound.Dashboard, error) {
 	if err := json.Unmarshal(d.Content, &content); err != nil {
 		return inbound.Dashboard{}, fmt.Errorf("read dashboard %q: %w", d.Name, err)
 	}
-	if hidden := cmp.Or(content.Version3, content.Version2); hidden != nil {
+	if hidden := cmp.Or(content.Version4, content.Version3, content.Version2); hidden != nil {
 		content = *hidden
 	}
 	all := inbound.Dashboard{Name: d.Name, Revision: d.Revision, Imported: content.Imported != nil}

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -24,17 +25,21 @@ var importedParameter = regexp.MustCompile(
 	`(^|&|also=|%26)((reduce|mappings)(=|%3D)|unit(=|%3D)(\d|(si|suffix)[:%]))`)
 
 // newParameters are the parameters of charts and queries that each version added. The consoles before it drop them when
-// they edit a panel.
+// they edit a panel. One with a value is a new value of an older parameter, which they would not draw.
 var newParameters = map[int][]string{
 	2: {"bar", "columns", "decimals", "figures", "levels", "own_range", "ref"},
 	3: {"compare"},
+	4: {"compare=period"},
 }
 
 // countUsing returns how many charts have one of the parameters that a version added.
 func countUsing(version int, charts []inbound.Chart) (count int) {
 	hasOne := func(query string) bool {
 		parameters, _ := url.ParseQuery(query) // skips what is malformed
-		return slices.ContainsFunc(newParameters[version], parameters.Has)
+		return slices.ContainsFunc(newParameters[version], func(added string) bool {
+			name, value, hasValue := strings.Cut(added, "=")
+			return parameters.Has(name) && (!hasValue || parameters.Get(name) == value)
+		})
 	}
 	for _, c := range charts {
 		parameters, _ := url.ParseQuery(c.Queries)
@@ -47,8 +52,10 @@ func countUsing(version int, charts []inbound.Chart) (count int) {
 
 // versionOf returns the version that the content of a dashboard needs, or 0.
 func versionOf(d inbound.Dashboard) int {
-	if countUsing(3, d.Charts) > 0 {
-		return 3
+	for version := inbound.DashboardVersion; version > 2; version-- {
+		if countUsing(version, d.Charts) > 0 {
+			return version
+		}
 	}
 	listsSeries := func(v inbound.Variable) bool { return v.Kind == inbound.VariableSeries }
 	if len(d.Omitted) > 0 || slices.ContainsFunc(d.Variables, listsSeries) || countUsing(2, d.Charts) > 0 {

@@ -96,6 +96,24 @@ func TestOlderReleasesDropNoComparison(t *testing.T) {
 	}
 }
 
+func TestThePeriodBeforeIsHiddenFromReleasesThatWouldNotDrawIt(t *testing.T) {
+	for compare, version := range map[string]int{"period": 4, "1w": 3} {
+		charts := []inbound.Chart{{Queries: "metric=a&from=now%2FM&compare=" + compare}}
+		s, document := serviceWith(t, inbound.Dashboard{Charts: charts})
+		got, err := s.Dashboard(t.Context(), "")
+		if err != nil || got.Version != version || !cmp.Equal(got.Charts, charts) {
+			t.Errorf("Dashboard = %+v, %v, want version %d with %v", got, err, version, charts)
+		}
+		var released struct{ Version3 any }
+		if err := json.Unmarshal(document.Content, &released); err != nil {
+			t.Fatal(err)
+		}
+		if opens := released.Version3 != nil; opens != (version == 3) {
+			t.Errorf("with compare=%s, a release of version 3 reads %+v", compare, released)
+		}
+	}
+}
+
 func TestOlderClientsLoseNoSettings(t *testing.T) {
 	omitted := []inbound.OmittedPanel{{Panel: "Log", Reason: "logs"}}
 	change := func(version int, queries ...string) error {
@@ -124,7 +142,7 @@ func TestOlderClientsLoseNoSettings(t *testing.T) {
 	}
 	for name, err := range map[string]error{
 		"an edit by an older console": change(0, "metric=a", "metric=b"),
-		"a later version":             change(4, "metric=b"),
+		"a later version":             change(inbound.DashboardVersion+1, "metric=b"),
 	} {
 		if fault.KindOf(err) != fault.Invalid {
 			t.Errorf("%s: %v, want it rejected", name, err)

@@ -103,7 +103,7 @@ type OmittedPanel struct {
 }
 
 // DashboardVersion numbers the settings that this release knows. Dashboards with only the first ones have no version.
-const DashboardVersion = 3
+const DashboardVersion = 4
 
 // Dashboard is a page of charts, in their order.
 type Dashboard struct {
