@@ -3,11 +3,13 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/chartparams"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
@@ -75,7 +77,7 @@ func (s *Server) postDashboard(x *response.Exchange, r *http.Request, _ map[stri
 		return err
 	}
 	defer cancel()
-	if _, err := s.ports.Dashboards.SetDashboard(ctx, d); err != nil {
+	if err := s.storeImport(ctx, d); err != nil {
 		if fault.From(err).Code() == "document_changed" {
 			return fault.Newf(fault.Conflict, "dashboard_exists",
 				"a different dashboard named %q exists; choose another name, or replace it", d.Name)
@@ -86,6 +88,27 @@ func (s *Server) postDashboard(x *response.Exchange, r *http.Request, _ map[stri
 		Name: d.Name, Panels: len(d.Charts) + len(result.Omitted), Converted: len(d.Charts),
 		Omitted: remarksJSONOf(result.Omitted), Notes: remarksJSONOf(result.Notes),
 	})
+}
+
+// storeImport stores a dashboard. A readable export has sorted the parameters, so one that differs from the stored
+// dashboard only in their order is no conflict.
+func (s *Server) storeImport(ctx context.Context, d inbound.Dashboard) error {
+	_, err := s.ports.Dashboards.SetDashboard(ctx, d)
+	if err == nil || fault.From(err).Code() != "document_changed" {
+		return err
+	}
+	stored, readErr := s.ports.Dashboards.Dashboard(ctx, d.Name)
+	if readErr != nil || len(stored.Charts) != len(d.Charts) {
+		return err
+	}
+	for i, chart := range stored.Charts {
+		if !chartparams.Equal(chart.Queries, d.Charts[i].Queries) {
+			return err
+		}
+		d.Charts[i].Queries = chart.Queries
+	}
+	_, err = s.ports.Dashboards.SetDashboard(ctx, d) // succeeds if it changes nothing
+	return err
 }
 
 // readDashboardFile returns the dashboard in a request's body, with the revision 0.
@@ -111,7 +134,20 @@ func (s *Server) readDashboardFile(
 		return result, err
 	}
 	d, err := decodeExport(file)
-	return grafana.Result{Dashboard: d}, err
+	return grafana.Result{Dashboard: d, Notes: unreadableIn(d, s.ports.Now())}, err
+}
+
+// unreadableIn returns a remark for each parameter that the console cannot read, up to a limit for each chart.
+func unreadableIn(d inbound.Dashboard, now time.Time) (notes []grafana.Remark) {
+	const notesMax = 10
+	for i, chart := range d.Charts {
+		messages := chartparams.Check(chart.Queries, now)
+		panel := cmp.Or(fault.Shorten(chart.Title), fmt.Sprintf("panel %d", i+1))
+		for _, message := range messages[:min(len(messages), notesMax)] {
+			notes = append(notes, grafana.Remark{Panel: panel, Reason: message})
+		}
+	}
+	return notes
 }
 
 // decodeExport reads an export, in which each chart has either questions or their readable form.

@@ -83,6 +83,7 @@ func TestGoldenDashboards(t *testing.T) {
 	f("POST", "/dashboards?name=v", file)
 	f("POST", "/dashboards?name=v&replace=true", file)
 	f("POST", "/dashboards", `{"name":"G","revision":1,"charts":[]}`)
+	f("POST", "/dashboards", `{"name":"typo","charts":[{"parameters":{"filter":["shop: north"],"span":"1mo"}}]}`)
 	f("POST", "/dashboards", `{"charts":[]}`)
 	f("POST", "/dashboards", `{"name":"later","charts":[],"tabs":[]}`)
 	f("POST", "/dashboards", `{"groups":[]}`)

@@ -46,6 +46,19 @@ func Decode(query string) (map[string]any, bool) {
 	return fields, true
 }
 
+// Equal reports whether two queries have the same parameters, in any order and with any escapes.
+func Equal(a, b string) bool {
+	canonical := func(query string) string {
+		fields, ok := Decode(query)
+		text, err := json.Marshal(fields)
+		if !ok || err != nil {
+			return query
+		}
+		return string(text)
+	}
+	return a == b || canonical(a) == canonical(b)
+}
+
 // parse reads a query as URLSearchParams does, for which a semicolon is an ordinary character.
 func parse(query string) (url.Values, bool) {
 	parameters, err := url.ParseQuery(strings.ReplaceAll(strings.TrimPrefix(query, "?"), ";", "%3B"))
