@@ -65,6 +65,7 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 			h.Status = "fail"
 		}
 	}
+	x.Header().Set("X-RaftMetrics-Scopes", x.Caller.Scopes())
 	x.SendJSON(r, status, appendHealth(nil, h, now))
 	return nil
 }

@@ -1915,6 +1915,8 @@ paths:
       responses:
         "200": &health
           description: The node's health; degraded means that it needs an operator's attention
+          headers:
+            X-RaftMetrics-Scopes: {schema: {type: string}, description: "The scopes of the request's token, such as read,write"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
         "503": *health
         default: {$ref: "#/components/responses/Error"}
