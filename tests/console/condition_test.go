@@ -41,6 +41,7 @@ func conditionOfChart(t *testing.T, u *user) {
 	const comment = " # chart of samples, unit ratio, step 15s, hold 5m"
 	u.seeSaved("max without () (max_over_time(fill[2m]) or fill) > 0.57" + comment)
 
+	u.click("Location")
 	u.write("[name=interval]", "10m")
 	u.write("[name=expr]", `fill{tank=""}`)
 	u.seeSaved(`max_over_time(fill{tank=""}[11m]) > 0.57` + comment)

@@ -212,9 +212,10 @@ func editingPanels(u *user, p *node.Process) {
 	u.click("Undo")
 	u.awaitPanels(panelTitles, "Mine|Theirs")
 	u.click("Add a panel")
+	u.click("PromQL")
 	u.write("dialog [name=promql]", `count(load{host="$h"})`)
 	u.write("dialog [name=title]", "New")
-	u.press(kb.Tab + "s")
+	u.click("Stat")
 	u.click("Save")
 	u.awaitPanels(panelTitles+" + ' ' + "+panelStats, "Mine|Theirs|New 3")
 	u.click("Delete the dashboard")
@@ -267,10 +268,7 @@ func viewingOnly(u *user, p *node.Process) {
 	u.useToken(viewerToken)
 	defer u.await("sessionStorage.clear() === undefined")
 	u.awaitPanels(panelStats, "3")
-	u.click("Edit the dashboard")
-	u.click("Remove the panel")
-	u.await("document.querySelector('.board .problem')?.textContent.includes('admin')")
-	u.awaitPanels(panelStats, "3")
+	u.await("!/Edit the dashboard|Add a panel/.test(document.body.innerText)")
 }
 
 func savingFromExplore(u *user, _ *node.Process) {

@@ -164,7 +164,7 @@ func editingThresholds(u *user, p *node.Process) {
 	u.click("Add a threshold")
 	u.write("[name=threshold-2]", "90 %")
 	u.choose("level-0", "ok")
-	u.choose("view", "table")
+	u.click("Table")
 	u.click("Save")
 	u.awaitPanels(shownLevels, "50 % ok|80 % warning|95 % critical")
 	u.script("document.querySelector('.panel h2 a').click()")

@@ -23,7 +23,9 @@ func loadMonth(u *user, p *node.Process, metric string, month time.Month) {
 
 func (u *user) choose(name, value string) {
 	u.t.Helper()
-	u.script(fmt.Sprintf(`const select = document.querySelector("select[name=%s]"); select.value = %q;
+	u.script(fmt.Sprintf(`const select = (document.querySelector("dialog[open]") ?? document)
+		.querySelector("select[name=%s]");
+		select.value = %q;
 		select.dispatchEvent(new Event("change", { bubbles: true }))`, name, value))
 }
 

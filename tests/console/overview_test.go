@@ -39,7 +39,8 @@ func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
 	u.see("91.25")
 
 	u.visit("#/")
-	u.see("No alerting rules", "Add host alerts", "Alerts notify nobody")
+	u.see("No alerting rules", "Add host alerts", "Alerts notify nobody", "Healthy", "1 of 1 nodes")
+	u.await("document.querySelector('.glance .panel')?.getBoundingClientRect().top < 200")
 }
 
 func TestTrialModeIsShown(t *testing.T) {
@@ -53,6 +54,10 @@ func TestTokenPrompt(t *testing.T) {
 	p := serve(t, "AUTH_TOKEN=another-token-4711")
 	u := open(t, p.URL)
 	u.see("Which token?")
+	u.write("dialog input", "a-mistyped-token")
+	u.press(kb.Enter)
+	u.see("That token was rejected")
+	u.wantText("document.body.innerText.includes('Sign out')", "false")
 	u.write("dialog input", "another-token-4711")
 	u.press(kb.Enter)
 	u.see("Get data in", "is healthy")

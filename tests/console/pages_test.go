@@ -23,6 +23,13 @@ func TestTheDemo(t *testing.T) {
 		u.click("demo_cpu_utilization")
 		u.await("document.title.startsWith('Explore')")
 	})
+	u.run("its dashboard has values, and equal totals", func(_ *testing.T, u *user) {
+		u.click("Demo")
+		u.await(panelsLoaded + " && document.querySelectorAll('.panel:not(.empty)').length === 9")
+		u.wantText("document.querySelectorAll('.panel .problem').length", "0")
+		u.wantText("document.querySelector('.as-stat dd').textContent === "+
+			"document.querySelector('.figure-list td:last-child').textContent", "true")
+	})
 	u.run("metrics and queries", metricsAndQueries)
 	u.run("explore with the keyboard", exploreWithTheKeyboard)
 	u.run("explore with the mouse", exploreWithTheMouse)

@@ -35,6 +35,11 @@ func TestPanels(t *testing.T) {
 		{"bars have the value of their period", barsOfPeriods},
 		{"settings end with their query", endingSettings},
 		{"an exact match comes first", exactMatchFirst},
+		{"flat sales of plain dates are unchanged", flatDailySales},
+		{"a stat keeps a series that has ended", endedSeries},
+		{"a stat takes four clicks", statInFourClicks},
+		{"a typo shows no number", unreadablePanels},
+		{"a wall follows its dashboard", wallFollows},
 		{"an outage is told once", outageToldOnce},
 	} {
 		u.run(test.name, func(_ *testing.T, u *user) { test.run(u, p) })
@@ -96,15 +101,15 @@ func barsOfPeriods(u *user, _ *node.Process) {
 		return "mode=promql&style=bars&zone=UTC&to=2025-09-10T06:00:00.000Z&promql=" + url.QueryEscape(promql) + options
 	}
 	u.wantFlat(bars("increase(orders_total[$__interval])", "&step=1h&span=7d"), "", 100, 0.01)
-	for promql, want := range map[string]string{
-		"increase(orders_total[1d])":                             "[2400 2400 600]",
-		"increase(orders_total[24h]) / 100":                      "[24 24 6]",
-		"increase(orders_total[$__interval])":                    "[2400 2400 600]",
-		"increase(orders_total[$__interval] offset $__interval)": "[2400 2400 600]",
+	for promql, want := range map[string]string{ // The range cuts the first bar of a total.
+		"increase(orders_total[1d])":                             "[1800 2400 600]",
+		"increase(orders_total[24h]) / 100":                      "[18 24 6]",
+		"increase(orders_total[$__interval])":                    "[1800 2400 600]",
+		"increase(orders_total[$__interval] offset $__interval)": "[1800 2400 600]",
 		"rate(orders_total[$__rate_interval]) * $__interval_s":   "[2400 2400 600]",
 		"increase(orders_total[2d])":                             "[4800 4800 4800]",
 		"rate(orders_total[$__interval]) * 3600":                 "[100 100 100]",
-		"increase(orders_total[1d]) * 30":                        "[72000 72000 18000]",
+		"increase(orders_total[1d]) * 30":                        "[54000 72000 18000]",
 		// For these, today has no bar.
 		"rate(orders_total[1d]) * 86400":        "[2400 2400]",
 		"rate(orders_total[1d]) * 3600 * 24":    "[2400 2400]",

@@ -90,7 +90,11 @@ func TestPeriodsAgree(t *testing.T) {
 			for _, c := range comparisons {
 				first := day.AddDate(0, 0, random.IntN(3)*c.days/2-random.IntN(3))
 				end := first.AddDate(0, 0, 4).Add(-time.Duration(random.IntN(2)*(1+random.IntN(12))) * time.Hour)
-				numbers += u.checkSales(salesChart{source, c, first, end, sales}, zone)
+				shown := zone
+				if c.days > 0 { // the earlier range keeps the time of day, and would cut steps in UTC
+					shown = days
+				}
+				numbers += u.checkSales(salesChart{source, c, first, end, sales}, shown)
 			}
 		}
 	}
@@ -259,7 +263,7 @@ func comparedRanking(u *user, p *node.Process) {
 		u.wantCSV(search, day+"90,1,5,20,2,30,,40")
 		u.wantCSV(search+"&top=1", day+"90,1")
 		u.wantCSV(search+"&top=1&stack=1", day+"90,1,7,90")
-		u.wantCSV(search+"&view=stat", "a,90,1 b,5,20 c,2,30")
+		u.wantCSV(search+"&view=stat", "a,90,1 b,5,20 c,2,30 d,,40")
 		u.see("−75 % from 20 a week before")
 	}
 }
@@ -294,7 +298,6 @@ func chosenComparison(u *user, p *node.Process) {
 	loadAt(u.t, p, time.Now().Add(-time.Minute), "visits value=30")
 	loadAt(u.t, p, time.Now().Add(-time.Minute-24*time.Hour), "visits value=20")
 	u.export("zone=UTC&span=1h&metric=visits&agg=sum&view=stat")
-	u.click("Options")
 	u.choose("compare", "1d")
 	u.see("+50 % from 20 a day before")
 	u.saveChart("site", "Visits")

@@ -117,9 +117,11 @@ func createAndDeleteRule(t *testing.T, u *user) {
 	u.see("Without a threshold")
 	u.write("[name=threshold]", "30")
 	u.press(kb.Enter)
+	u.click("Location")
 	u.write("[name=interval]", "1s")
 	u.write("[name=name]", "Hot")
 	u.see("Would have fired 1 alert", "<b>attic", "threshold 30", "A shorter range is exact")
+	u.click("Annotations")
 	u.write("[name=summary]", "{{ $nothing }}")
 	u.click("Save")
 	u.see(`Not saved: annotation "summary"`, "undefined variable")
@@ -128,6 +130,7 @@ func createAndDeleteRule(t *testing.T, u *user) {
 	u.click("New rule")
 	u.visit("#/alerts?view=rules&new=alert&expr=haet")
 	u.see("Not saved yet")
+	u.click("Annotations")
 	u.write("[name=summary]", "#1: {{ $value }}")
 	u.write("[name=severity]", "critical")
 	u.click("Save")
@@ -148,6 +151,7 @@ func createAndDeleteRule(t *testing.T, u *user) {
 	}
 
 	u.click("Hot")
+	u.click("Location")
 	u.write("[name=file]", "team/rooms")
 	u.see("its active alerts start over")
 	u.click("Save")

@@ -23,6 +23,14 @@ interface Query {
   /** "1" scales a stack to 100 %, and gives a ranking the shares of its total. */
   shares: string;
   decimals: string;
+  /** A template for the names of its series. */
+  legend: string;
+  /** Its own thresholds, in a stat or table of several queries. */
+  levels: string;
+  /** As mappings.js reads them. */
+  mappings: string;
+  /** "1" draws the query below the axis. */
+  mirror: string;
   /** "1" keeps the query out of a stack. */
   unstacked: string;
   /** Of a stat: "gauge", "ranking" or "". */
@@ -47,12 +55,16 @@ interface Query {
   thresholds: string;
   /** The columns of the legend; see figures.js. */
   figures: string;
-  /** How long before the time range the period to compare with is; see comparison.js. */
+  /** How long before the time range the period to compare with is, or "period"; see comparison.js. */
   compare: string;
   /** Of the samples, for the span "all". The copies of a chart share this object, and no URL has it. */
   extent: Partial<TimeRange>;
   /** Set by a dashboard that has resolved a relative start into from. */
   relative?: boolean;
+  /** Likewise, the length of the period that a start such as now/w has named. */
+  rounding?: { months?: number, span?: number };
+  /** Up to when a resolved range has passed. */
+  resolvedAt?: number;
   /** Unknown, except in the result of withSpacing. No URL has it. */
   spacing: Spacing;
   /** Likewise for the fields of the form, from which the other languages are translated. */

@@ -34,6 +34,47 @@ test("a day that has not ended is compared with the same part of the earlier one
   assert.match(decodeURIComponent(sourceOf(today).requests(today)[0].path), /query=m\[12h\]&/);
 });
 
+test("the period before has as many months or days, or the same length", (t) => {
+  const { now } = Date;
+  t.after(() => Object.assign(Date, { now }));
+  t.after(() => useZone("Europe/Berlin"));
+  const f = (today, link, from, end) => {
+    Date.now = () => at(today);
+    const { query } = earlierOf(read(`metric=m&compare=period&${link}`));
+    assert.deepEqual([Date.parse(query.from), Date.parse(query.to) + 1], [at(from), at(end)], link);
+  };
+  f("12-05T12:00Z", "from=2025-11&to=2025-11", "10-01T00:00+02:00", "11-01T00:00+01:00");
+  f("12-05T12:00Z", "from=2025-07-01&to=2025-09-30", "04-01T00:00+02:00", "07-01T00:00+02:00");
+  f("12-05T12:00Z", "from=2025-10-27&to=2025-10-29", "10-24T00:00+02:00", "10-27T00:00+01:00");
+  f("12-05T12:00Z", "from=2025-10-01T10:00&to=2025-10-01T12:00", "10-01T08:00+02:00", "10-01T10:00+02:00");
+  f("12-01T12:00Z", "from=now/M", "11-01T00:00+01:00", "11-01T12:00:00.001Z");
+  f("12-01T12:00Z", "from=now/M&to=now/M", "11-01T00:00+01:00", "11-01T12:00:00.001Z");
+  f("12-01T12:00Z", "from=today", "11-30T00:00+01:00", "11-30T12:00:00.001Z");
+  f("03-30T12:00Z", "from=now/M", "02-01T00:00+01:00", "03-01T00:00+01:00");
+  useZone("America/Santiago"); // September 7 began at 1:00
+  f("09-08T12:00Z", "from=yesterday&to=yesterday", "09-06T00:00-04:00", "09-07T01:00-03:00");
+  f("09-09T12:00Z", "from=yesterday&to=yesterday", "09-07T01:00-03:00", "09-08T00:00-03:00");
+});
+
+test("a month is drawn on the next, day by day", () => {
+  const f = (link, time, want) =>
+    assert.equal(earlierOf(read(`metric=m&compare=period&${link}`)).forward(at(time)), at(want));
+  f("from=2025-11&to=2025-11&window=1d", "10-01T00:00+02:00", "11-01T00:00+01:00");
+  f("from=2025-11&to=2025-11&window=1d", "10-31T00:00+01:00", "12-01T00:00+01:00");
+  f("from=2025-11&to=2025-11&window=1h", "10-02T09:00+02:00", "11-02T09:00+01:00");
+  f("from=2025-11&to=2025-11&window=1w", "09-29T00:00+02:00", "10-27T00:00+01:00");
+  f("from=2025-07&to=2025-09&window=1mo", "05-01T00:00+02:00", "08-01T00:00+02:00");
+});
+
+test("a bar that a relative range cuts is partial", (t) => {
+  const { now } = Date;
+  t.after(() => Object.assign(Date, { now }));
+  Date.now = () => at("09-10T12:00Z");
+  const query = read("metric=m&agg=sum&style=bars&window=1d&span=7d");
+  const [{ partial }] = sourceOf(query).series({ windows: [] }, query);
+  assert.deepEqual(partial, [at("09-03T00:00+02:00"), at("09-10T00:00+02:00")]);
+});
+
 test("values keep their time of day, and no two share one", () => {
   const f = (window, time, want) =>
     assert.equal(earlierOf(read(`metric=m&span=7d&compare=1d&window=${window}`)).forward(at(time)), at(want));

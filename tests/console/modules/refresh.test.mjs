@@ -60,14 +60,14 @@ test("the interval follows the reader, the saved panel and the range", () => {
   f("refresh=off", "span=30d&refresh=5s", "5s");
 });
 
-test("a slow load pauses for ten times its duration, unless the one before was quick", async () => {
+test("a slow load pauses for ten times its duration, unless it is the first or the one before was quick", async () => {
   const job = new Job();
   const pauses = [];
   for (const seconds of [4, 4, 1, 12, 1, 12, 12]) {
     await job.run(async () => pass(seconds));
     pauses.push(secondsUntil(() => job.isDue(15_000)));
   }
-  assert.deepEqual(pauses.filter((_, i) => i !== 3 && i !== 5), [40, 40, 14, 14, 120]);
+  assert.deepEqual(pauses.filter((_, i) => i !== 3 && i !== 5), [11, 40, 14, 14, 120]);
   assert.ok(pauses[3] <= 15 && pauses[5] <= 15, String(pauses));
 });
 

@@ -1,6 +1,6 @@
 // The frame around the pages: which one is shown, the header, the theme and the token.
 
-import { forgetToken, isSignedIn, now, setToken } from "./base/api.js";
+import { forgetToken, isReadOnly, isSignedIn, now, setToken } from "./base/api.js";
 import { preferredZone, useZone } from "./base/zone.js";
 import { announce, dialog, el, field } from "./widgets/dom.js";
 import { refresh, status, watch } from "./widgets/status.js";
@@ -61,6 +61,7 @@ function onStatus() {
   const { alerts, targets, cluster: health } = links;
   showStatus(document.getElementById("health"), { alerts, targets, health });
   showOutage(document.getElementById("outage"), status.health);
+  document.body.classList.toggle("read-only", isReadOnly());
   const before = clockOffset;
   clockOffset = now() - Date.now();
   if (Math.abs(clockOffset - before) > 1000) reopen(); // the page showed the time ranges of a wrong clock
@@ -68,8 +69,9 @@ function onStatus() {
 
 let declined = false; // the dialog was closed without a token, so that only the key opens it again
 
-// promptForToken opens a dialog to enter a token, or to sign out.
-function promptForToken() {
+// promptForToken opens a dialog to enter a token, or to sign out. rejected says that the node has not accepted the
+// one that was entered.
+function promptForToken({ rejected }) {
   if (document.querySelector("dialog[open]") !== null) return;
   const input = el("input", {
     type: "password", autocomplete: "current-password", required: true,
@@ -91,11 +93,13 @@ function promptForToken() {
   };
   const { close } = dialog({ title: "Which token?", action: "Use it", onSubmit },
     el("p", {}, "Enter this node's AUTH_TOKEN, or a token of its TOKENS_FILE."),
+    rejected && el("p", { class: "problem", role: "alert" }, "That token was rejected. It may be mistyped or expired."),
     field("Token", input),
     el("label", { class: "choice" }, stay, "Stay signed in on this browser"),
     el("p", { class: "soft" }, "Then links in notifications open without asking, and the browser keeps the token on " +
       "its disk until you sign out. Otherwise this tab keeps it until it is closed."),
-    isSignedIn() && el("p", {}, el("button", { type: "button", class: "quiet", onclick: signOut }, "Sign out")));
+    isSignedIn() && !rejected &&
+      el("p", {}, el("button", { type: "button", class: "quiet", onclick: signOut }, "Sign out")));
 }
 
 function skipToContent(event) {
@@ -119,8 +123,8 @@ document.getElementById("pages").append(...Object.values(links));
 const saved = localStorage.getItem("raftmetrics-theme");
 if (saved !== null) document.documentElement.dataset.theme = saved;
 document.getElementById("theme").addEventListener("click", otherTheme);
-document.getElementById("token").addEventListener("click", promptForToken);
-document.addEventListener("token-wanted", () => declined || promptForToken());
+document.getElementById("token").addEventListener("click", () => promptForToken({ rejected: false }));
+document.addEventListener("token-wanted", () => declined || promptForToken({ rejected: isSignedIn() }));
 document.addEventListener("status-changed", refresh);
 document.querySelector(".skip").addEventListener("click", skipToContent);
 addEventListener("hashchange", show);

@@ -1,15 +1,17 @@
-// The Overview page: firing alerts, targets that are down, the cluster's health, ingest, dashboards and charts.
+// The Overview page: problems and firing alerts, dashboards and charts, and then what is quiet.
 
 import { request, url } from "./base/api.js";
 import { number } from "./base/format.js";
 import { el, every, facts, update } from "./widgets/dom.js";
 import { reasonOf } from "./widgets/failure.js";
+import { arrange } from "./widgets/inplace.js";
 import { newRuleAddress } from "./widgets/rulelinks.js";
 import { isForbidden, isTrial, poll, stateOf, status, watch } from "./widgets/status.js";
 import { clusterFacts, problemList } from "./cluster/cluster.js";
 import { firstSample, hasMetrics, waysIn } from "./cluster/start.js";
 import { availableBuiltIn } from "./dashboards/dashboards.js";
 import { HostTable } from "./dashboards/hosttable.js";
+import { dashboardAddress, savedDashboards } from "./dashboards/saved.js";
 import { fetchDelivery, noReceiverNotice } from "./alerts/alertdelivery.js";
 import {
   countWatchedHosts, hostAlertsButton, hostAlertsFile, watchedHostsNotice, watchesNoHost,
@@ -36,34 +38,72 @@ export async function overview(main, query, signal) {
   }
 }
 
+// showSections puts what needs attention first, then the user's data, and last what is quiet.
 function showSections(main, signal) {
   const [alerts, targets, health, nodes, ingest, dashboards] = Array.from({ length: 6 }, () => el("div"));
+  const [urgent, quiet] = Array.from({ length: 2 }, () => el("div", { class: "overview" }));
+  const cards = {
+    health: section("Cluster", "#/cluster", health, nodes),
+    alerts: section("Alerts", "#/alerts", alerts),
+    targets: section("Targets", "#/targets", targets),
+    ingest: section("Ingest", "#/metrics", ingest),
+  };
+  const summary = el("a", { class: "cluster-line", href: "#/cluster" });
   const hosts = new HostTable();
-  main.append(el("h1", {}, "Overview"), el("div", { class: "overview" },
-    section("Alerts", "#/alerts", alerts),
-    section("Targets", "#/targets", targets),
-    section("Cluster", "#/cluster", health, nodes),
-    el("div", {}, section("Ingest", "#/metrics", ingest), section("Dashboards", "#/dashboards", dashboards))),
-  hosts.root, glance(signal));
+  main.append(el("div", { class: "row apart" }, el("h1", {}, "Overview"), summary),
+    urgent, dashboards, hosts.root, glance(signal), quiet);
   every(15, signal, () => hosts.load({ signal }));
   let setup = {};
-  const showAlerts = () => fill(alerts, status.alerts, (summary) => alertsView(summary, setup));
-  watch(signal, () => {
-    showAlerts();
+  let cluster = {};
+  const show = () => {
+    fill(alerts, status.alerts, (value) => alertsView(value, setup));
     fill(targets, status.targets, targetsView);
     fill(health, status.health, healthView);
-  });
-  const follow = (root, seconds, load, view) => {
-    fill(root, {});
-    poll(seconds, signal, load, (part) => fill(root, part, view));
+    fill(nodes, cluster, (state) => facts(clusterFacts(state)));
+    const first = Object.keys(needsAttention).filter((name) => isUrgent(status[name], needsAttention[name]));
+    const last = ["alerts", "targets", "ingest"].filter((name) => !first.includes(name));
+    arrange(urgent, first.map((name) => cards[name]));
+    arrange(quiet, last.map((name) => cards[name]));
+    update(summary, !first.includes("health") && clusterLine(status.health.value, cluster.value));
   };
+  watch(signal, show);
   poll(15, signal, () => loadSetup({ signal, deadline: 10 }), (part) => {
     setup = part;
-    showAlerts();
+    show();
   });
-  follow(nodes, 5, () => request("/cluster", { signal, deadline: 10 }), (state) => facts(clusterFacts(state)));
-  follow(ingest, 15, () => request("/summary/ingest?freshness=5s", { signal, deadline: 35 }), ingestView);
-  follow(dashboards, 15, () => availableBuiltIn(signal), dashboardsView);
+  poll(5, signal, () => request("/cluster", { signal, deadline: 10 }), (part) => {
+    cluster = part;
+    show();
+  });
+  fill(ingest, {});
+  poll(15, signal, () => request("/summary/ingest?freshness=5s", { signal, deadline: 35 }),
+    (part) => fill(ingest, part, ingestView));
+  let saved; // read once, since a listing has all panels
+  const loadDashboards = async () => {
+    saved ??= await savedDashboards(signal).catch((failure) => (isForbidden({ failure }) ? [] : undefined));
+    return [...await availableBuiltIn(signal), ...saved ?? []];
+  };
+  poll(15, signal, loadDashboards, (part) => fill(dashboards, part, dashboardsView));
+}
+
+// Targets that are down are also a problem of the cluster, but have their own card.
+const needsAttention = {
+  health: ({ status: state, problems = [] }) =>
+    state !== "healthy" && (problems.length === 0 || problems.some(({ code }) => code !== "targets_down")),
+  alerts: ({ active, gap }) => active > 0 || gap !== "",
+  targets: ({ down, gap }) => down > 0 || gap !== "",
+};
+
+function isUrgent(part, test) {
+  return part.value === undefined ? part.failure !== undefined && !isForbidden(part) : test(part.value);
+}
+
+// clusterLine stands for the card of a cluster that has no problem of its own.
+function clusterLine(report, state) {
+  if (report === undefined) return null;
+  const [nodes, shards, disk] = state === undefined ? [] : clusterFacts(state).map(([, figure]) => figure);
+  return [el("span", { class: "state good" }, "Healthy"),
+    nodes && el("span", { class: "soft" }, `${nodes} nodes · ${shards} shards · ${disk} free`)];
 }
 
 function section(title, address, ...children) {
@@ -119,8 +159,8 @@ function alertsView({ rows, active, suppressed, gap }, setup) {
     head, warning(doubt), listOf("active"),
     suppressed > 0 && el("h3", {}, `${count(suppressed)} silenced, inhibited or muted`), listOf("suppressed"),
     setup.value?.hasRules === false &&
-      el("p", { class: "row wrap" }, hostAlertsButton(), el("span", { class: "soft" }, "They need node_exporter."),
-        el("a", { href: newRuleAddress() }, "Write your own rule")),
+      el("p", { class: "row wrap needs-admin" }, hostAlertsButton(),
+        el("span", { class: "soft" }, "They need node_exporter."), el("a", { href: newRuleAddress() }, "Write your own rule")),
     watchedHostsNotice(setup.value?.hosts),
     noReceiverNotice(setup.value?.delivery),
   ];
@@ -182,9 +222,10 @@ function ingestView({ samples_per_second: rate, series, metrics, truncated }) {
   ]);
 }
 
-function dashboardsView(available) {
-  const link = ({ name, address }) => el("a", { href: address }, name);
-  if (available.length > 0) return el("p", { class: "shortcuts" }, available.map(link));
-  return note("Built-in dashboards appear with the metrics of node_exporter or blackbox_exporter. ",
-    el("a", { href: "#/explore" }, "Explore"), " draws any metric.");
+function dashboardsView(all) {
+  const link = ({ name, address = dashboardAddress(name) }) => el("a", { href: address }, name);
+  const more = all.length - rowsMax;
+  return all.length > 0 && el("nav", { class: "shortcuts", "aria-label": "Dashboards" },
+    el("span", { class: "note" }, "Dashboards"), all.slice(0, rowsMax).map(link),
+    more > 0 && link({ name: `and ${count(more)} more`, address: "#/dashboards" }));
 }

@@ -7,7 +7,7 @@ import { patch } from "../widgets/inplace.js";
 import { ruleAddress } from "../widgets/rulelinks.js";
 import { AlertChart } from "./alertchart.js";
 import { severityBadge } from "./alertlist.js";
-import { alertRow, annotationList, destinations, labelList, suppressionCounts } from "./alertrow.js";
+import { alertRow, annotationList, destinations, goAlike, labelList, suppressionCounts } from "./alertrow.js";
 import { commonPairs, matchersOf } from "./matchers.js";
 import { editSilence, firstClick } from "./silenceform.js";
 
@@ -26,7 +26,8 @@ export class AlertCard {
     this.details = el("details", { class: "alert", open, ontoggle: () => this.show(this.alerts) }, this.head,
       el("div", { class: "alert-body" }, this.rows, el("div", { class: "alert-rule" }, this.about, this.chart.root)));
     // A summary is itself a button, so this one is its sibling.
-    this.silence = el("button", { type: "button", class: "quiet", onclick: firstClick(() => this.#silenceAll()) });
+    const onclick = firstClick(() => this.#silenceAll());
+    this.silence = el("button", { type: "button", class: "quiet needs-admin", onclick });
     this.root = el("section", { class: "alert-card" }, this.details, this.silence);
   }
 
@@ -52,7 +53,9 @@ export class AlertCard {
   #showRows() {
     const { alerts, feed } = this;
     const commonOf = (key) => (alerts.length === 1 ? {} : commonPairs(alerts.map((alert) => alert[key])));
-    const common = { labels: commonOf("routedLabels"), annotations: commonOf("annotations") };
+    const common = {
+      labels: commonOf("routedLabels"), annotations: commonOf("annotations"), destination: goAlike(alerts, feed),
+    };
     const more = alerts.length - this.#rowsMax;
     const onclick = () => {
       const first = this.#rowsMax;

@@ -33,7 +33,7 @@ export function alertHistory(root, parameters, signal) {
   };
   const onZoom = (/** @type {number} */ from, /** @type {number} */ to) => go({ from: iso(from), to: iso(to) });
   const list = el("div", { class: "history" }, el("p", { class: "note" }, "Loading…"));
-  root.append(timeRange(time, go, [], []), list);
+  root.append(timeRange(time, go, { more: [] }), list);
   const chart = alert && firingChart(list, alert, onZoom, signal);
   const load = async () => {
     if (list.querySelector("details[open]") !== null) return; // somebody is reading it

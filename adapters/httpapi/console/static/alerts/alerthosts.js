@@ -38,9 +38,10 @@ export function watchedHostsNotice(hosts) {
     "The hosts that the host alerts watch could not be counted.");
 }
 
-/** @param {string} [kind] the class of the button */
-export function hostAlertsButton(kind) {
-  return el("button", { type: "button", class: kind, title: "They need node_exporter", onclick }, "Add host alerts");
+/** @param {string} kind the class of the button */
+export function hostAlertsButton(kind = "") {
+  return el("button", { type: "button", class: `${kind} needs-admin`, title: "They need node_exporter", onclick },
+    "Add host alerts");
 }
 
 /** @param {Event} event */

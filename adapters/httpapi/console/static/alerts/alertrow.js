@@ -18,7 +18,7 @@ export const silencesAddress = (search) => url("#/alerts", [["view", "silences"]
 const except = (pairs, common) =>
   Object.fromEntries(Object.entries(pairs).filter(([name]) => !Object.hasOwn(common, name)));
 
-// alertRow omits the labels and annotations in common, which the card shows once.
+// alertRow omits the labels, annotations and destination in common, which the card shows once.
 export function alertRow(alert, { common, feed, onSilence }) {
   const { summary, ...annotations } = except(alert.annotations, common.annotations);
   const since = Date.parse(alert.activeAt);
@@ -33,12 +33,13 @@ export function alertRow(alert, { common, feed, onSilence }) {
         el("span", { title: moment(since) }, `${state}, began ${shortMoment(since)}`),
         alert.value !== undefined &&
           el("span", { title: alert.value }, `value ${Number.isFinite(value) ? number(value) : alert.value}`),
-        alert.state === "firing" && destinations([alert], feed),
+        alert.state === "firing" && !common.destination && destinations([alert], feed),
         feed.hosts.has(alert.labels.instance) && el("a", { href: hostAddress(alert) }, "Host dashboard"),
         externalLink(alert.generatorURL, "Source")),
       suppressions(alert, feed)),
     onSilence &&
-      el("button", { type: "button", class: "quiet", onclick: firstClick(() => onSilence(alert.key)) }, "Silence"));
+      el("button", { type: "button", class: "quiet needs-admin", onclick: firstClick(() => onSilence(alert.key)) },
+        "Silence"));
 }
 
 // hostAddress shows the hour before an alert began, and up to an hour after that.
@@ -102,9 +103,10 @@ function suppressions({ silencedBy, inhibitedBy, mutedBy }, feed) {
     mutedBy.length > 0 && line("muted", "muted", `by the time interval ${mutedBy.join(", ")}`)];
 }
 
-// destinations says where firing alerts are sent unless they are suppressed, and how many of them go nowhere.
+// destinations says where firing alerts are sent unless they are suppressed, and how many of them go nowhere. If
+// all alerts do, the page says so once.
 export function destinations(alerts, feed) {
-  if (feed.delivery === undefined) return null;
+  if (!feed.delivery?.notifies) return null;
   const names = new Set();
   const reasons = new Set();
   let lost = 0;
@@ -121,8 +123,13 @@ export function destinations(alerts, feed) {
     lost > 0 && el("span", { class: "unrouted" }, `${subject} no receiver (${[...reasons].sort().join("; ")})`));
 }
 
+// goAlike reports whether all firing alerts have the same destinations.
+export function goAlike(alerts, feed) {
+  const firing = feed.delivery?.notifies ? alerts.filter(({ state }) => state === "firing") : [];
+  return new Set(firing.map((alert) => JSON.stringify(destinationsOf(alert, feed)))).size <= 1;
+}
+
 function destinationsOf({ fingerprint, receivers, rule, activeAt }, { delivery, incomplete, groups }) {
-  if (!delivery.router && !delivery.webhook && !delivery.alertmanagers) return { reason: "none is configured" };
   if (fingerprint === undefined) {
     const due = Date.parse(activeAt) + (rule.duration + rule.interval) * 1000 + routingDelay;
     return now() < due || incomplete ? {} : { reason: "dropped or merged by alert_relabel_configs" };

@@ -72,6 +72,8 @@ class Editor {
       this.showPreview(true);
     };
     this.form = el("form", { class: "rule-form", onsubmit, oninput, onkeydown, onchange: () => this.commit() });
+    const reveal = ({ target }) => target.closest("details")?.toggleAttribute("open", true);
+    this.form.addEventListener("invalid", reveal, { capture: true });
   }
 
   // open fills the form. stored is the rule that saving replaces.
@@ -80,8 +82,10 @@ class Editor {
     const quiet = (label, onclick) => el("button", { type: "button", class: "quiet", onclick }, label);
     this.stored = stored;
     this.condition = new Condition(chart, (name, change) => this.definition.edit(name, change), typed);
-    this.definition = definitionFields(rule,
-      { suggestions: this.suggestions, onRun: () => this.showPreview(true), below: this.condition.root });
+    this.definition = definitionFields(rule, {
+      suggestions: this.suggestions, onRun: () => this.showPreview(true), below: this.condition.root,
+      showsTexts: stored !== undefined && chart === undefined, // which its author has written
+    });
     this.place = placeFields(place, this.files);
     this.inherited = el("p", { class: "soft" });
     this.warning = el("p", { class: "alarm", role: "status" });
@@ -91,7 +95,7 @@ class Editor {
       state === this.fresh ? "" : el("div", { class: "row apart" }, el("p", { class: "note" }, "Not saved yet."),
         quiet("Discard my changes", () => this.discard())),
       ...this.definition.root, this.place.root,
-      el("div", { class: "row" }, this.button, quiet("Cancel", () => this.leave("")),
+      el("div", { class: "row needs-admin" }, this.button, quiet("Cancel", () => this.leave("")),
         stored && quiet("Delete", () => this.confirmDelete())),
       this.warning, this.problem, this.inherited);
     return this.showPreview(true);

@@ -25,8 +25,8 @@ const area = (name, text, more = {}) => fill(el("textarea", { name, rows: 1, ...
 const datalist = (id, choices) => el("datalist", { id }, options(choices));
 
 // definitionFields returns { root, editor, read(), edit() }. read returns the rule; onRun is called when its expression
-// is ready. below is shown under the expression.
-export function definitionFields(rule, { suggestions, onRun, below }) {
+// is ready. below is shown under the expression. The annotations are folded unless showsTexts is set.
+export function definitionFields(rule, { suggestions, onRun, below, showsTexts }) {
   const kind = el("select", { name: "kind", onchange: () => adapt() },
     options([["alert", "Alerting rule"], ["record", "Recording rule"]], "record" in rule ? "record" : "alert"));
   const name = input("name", rule.alert ?? rule.record, { required: true });
@@ -46,8 +46,9 @@ export function definitionFields(rule, { suggestions, onRun, below }) {
   const timing = el("fieldset", { class: "columns" }, field("Pending for", pendingFor),
     field("Keep firing for", keepFiringFor));
   const severityField = field("Severity", severity);
-  const texts = el("fieldset", {}, el("legend", {}, "Annotations"), field("Summary", known.summary),
-    field("Description", known.description), field("Runbook URL", known.runbook_url), annotations.root);
+  const texts = el("fieldset", {}, el("details", { open: showsTexts }, el("summary", {}, "Annotations"),
+    el("fieldset", {}, field("Summary", known.summary), field("Description", known.description),
+      field("Runbook URL", known.runbook_url), annotations.root)));
 
   function adapt() {
     const recording = kind.value === "record";
@@ -124,7 +125,7 @@ export function placeFields(place, files) {
     intervalField.hidden = interval.disabled;
   }
   adapt();
-  const root = el("fieldset", { oninput: adapt }, el("legend", {}, "Location"),
+  const root = el("details", { oninput: adapt }, el("summary", {}, "Location"),
     el("div", { class: "columns" }, field("File", file), field("Group", group), intervalField),
     datalist("rule-files", files.map(({ name }) => name)), groups);
   const read = () => ({

@@ -22,7 +22,8 @@ export function ruleList(root, search, signal) {
   const notices = el("div", { class: "notices" });
   const list = el("div", { class: "view" });
   root.append(el("div", { class: "row wrap rule-tools" }, find, note, hostAlertsButton("quiet"),
-    el("button", { type: "button", onclick: () => location.assign(newRuleAddress()) }, "New rule")),
+    el("button", { type: "button", class: "needs-admin", onclick: () => location.assign(newRuleAddress()) },
+      "New rule")),
   problem, notices, list);
   const updates = new RuleUpdates();
   const onUpdate = (file, address) => confirmUpdate(updates.of(file, address), load, signal);
@@ -172,6 +173,6 @@ function row(rule) {
       rule.duration > 0 && el("span", { class: "soft" }, `for ${duration(rule.duration * 1000)}`)),
     el("span", { class: `state ${kind}` }, text),
     rule.outdated && el("div", { class: "alarm" }, "Outdated: this form of the rule can miss an alert.",
-      el("button", { type: "button", class: "quiet", name: "update", value: rule.address }, "Update")),
+      el("button", { type: "button", class: "quiet needs-admin", name: "update", value: rule.address }, "Update")),
     rule.lastError && el("p", { class: "problem" }, rule.lastError));
 }

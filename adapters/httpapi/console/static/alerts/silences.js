@@ -36,7 +36,8 @@ export function silences(root, parameters, signal) {
   const problems = el("div", { class: "notices", role: "status" });
   const list = el("div", { class: "view loose" }, el("p", { class: "note" }, "Loading…"));
   root.append(el("div", { class: "row apart" }, el("div", { class: "row alert-filter" }, find),
-    el("button", { type: "button", onclick: firstClick(() => create([])) }, "New silence")), problems, list);
+    el("button", { type: "button", class: "needs-admin", onclick: firstClick(() => create([])) }, "New silence")),
+  problems, list);
 
   const refusals = new Map(); // by ID: why a silence could not be expired
   const actions = {
@@ -120,7 +121,7 @@ function silenceRow(silence, { feed, silenced, actions, refusal }) {
       el("p", { class: "soft" }, `By ${createdBy || "somebody"} · ${period(silence)}`),
       alerts && matchedAlerts(silence, alerts),
       refusal && el("p", { class: "problem", role: "alert", "data-key": "refusal" }, refusal)),
-    el("div", { class: "row" }, state === "expired" ? button("recreate", "Recreate") :
+    el("div", { class: "row needs-admin" }, state === "expired" ? button("recreate", "Recreate") :
       [button("edit", "Extend or edit"), button("expire", "Expire")]));
 }
 

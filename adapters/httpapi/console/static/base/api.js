@@ -83,6 +83,11 @@ export async function request(path, options = {}) {
 // deadlineOf outlasts the node's own deadline, whose error says more: a minute, or for queries what the operator set.
 const deadlineOf = (path) => (/^\/(aggregate|samples|sql|api\/v1\/query)/.test(path) ? 900 : 70);
 
+let scopes = null; // of the token, as the last health report has named them
+
+// isReadOnly reports whether the token is known to change nothing. Older nodes do not tell.
+export const isReadOnly = () => scopes !== null && !scopes.split(",").includes("admin");
+
 // send is the only function that sends the token.
 async function send(path, { method = "GET", body, signal }) {
   if (hasDotSegment(path)) {
@@ -96,6 +101,7 @@ async function send(path, { method = "GET", body, signal }) {
   if (response.type === "opaqueredirect") {
     throw new RequestError(0, "redirected", "A proxy redirected the request, perhaps to its login. Reload the page.");
   }
+  if (path === "/health") scopes = response.headers.get("X-RaftMetrics-Scopes");
   if (response.status === 401) {
     document.dispatchEvent(new Event("token-wanted"));
     throw new RequestError(401, "unauthenticated", "A valid token is required. Enter one with the key button above.");

@@ -21,6 +21,16 @@ const months = { mo: 1, M: 1, Q: 3, y: 12 };
 export const isPeriod = (text) => words.has(text.trim()) || text.includes("/");
 
 /**
+ * roundingOf returns the length of the period that a time such as now/w names, or undefined if it names none.
+ * @param {string} text
+ * @returns {{ months?: number, span?: number } | undefined}
+ */
+export function roundingOf(text) {
+  const unit = form.exec(words.get(text.trim()) ?? text.trim())?.[3];
+  return unit === undefined ? undefined : { months: months[unit], span: spans[unit] };
+}
+
+/**
  * readCalendarTime returns milliseconds since 1970, or null for another kind of time.
  * @param {string} text
  * @param {number} now

@@ -18,6 +18,15 @@ export function useZone(wanted) {
   }
 }
 
+// isZone reports whether useZone accepts a name.
+export function isZone(wanted) {
+  try {
+    return wanted === "local" || Boolean(clockIn(wanted));
+  } catch {
+    return false;
+  }
+}
+
 // zoneName returns the name of the zone in use.
 export const zoneName = () => (/^(Etc\/)?(UTC|GMT)$/.test(name) ? "UTC" : name);
 

@@ -12,7 +12,8 @@ const deadline = 10; // seconds
 
 export function cluster(main, query, signal) {
   const [problems, figures, replicas, archive, tasks] = Array.from({ length: 5 }, () => el("section"));
-  main.append(el("h1", {}, "Cluster"), tasks, problems, figures, replicas, archive);
+  tasks.className = "needs-admin";
+  main.append(el("h1", {}, "Cluster"), problems, figures, replicas, archive, tasks);
   figures.append(el("p", { class: "note" }, "Loading…"));
   watch(signal, () => {
     const { value, failure } = status.health;
@@ -31,7 +32,7 @@ export function cluster(main, query, signal) {
     update(grid, replicaTable(state));
     update(key, replicaKey(grid));
     if (!grid.isConnected) replicas.append(grid, key);
-    update(tasks, el("h2", {}, "Operations ", el("span", { class: "soft" }, "need a token with the scope admin")),
+    update(tasks, el("h2", {}, "Operations"),
       el("div", { class: "tasks" }, actions(state.nodes.find((node) => node.role === "embedded"))));
   });
   poll(5, signal, () => request("/cluster/archive", { signal, deadline }), ({ value, failure }) => {
@@ -41,11 +42,13 @@ export function cluster(main, query, signal) {
 
 const failed = (what, failure) => el("p", { class: "problem" }, `${what} is unknown. `, reasonOf(failure));
 
-// problemList shows the problems of a health report.
+// problemList shows the problems of a health report. A message has the finding, and then its effect and the remedy.
 export function problemList(problems = []) {
   return problems.map(({ message, code, since }) => {
     const age = now() - Date.parse(since);
-    return el("div", { class: "alarm" }, el("strong", {}, message),
+    const [finding, ...rest] = message.split("; ");
+    return el("div", { class: "alarm" }, el("strong", {}, finding),
+      rest.length > 0 && el("p", { class: "remedy" }, rest.join("; ")),
       el("p", { class: "soft" }, `${code}, for ${age < 60_000 ? "less than a minute" : duration(age)}`));
   });
 }

@@ -83,5 +83,5 @@ function cancelButton(id, outcome) {
     }
     target.remove(); // while it has the focus, the tables are not updated
   };
-  return el("button", { type: "button", class: "quiet", onclick: cancel }, "Cancel");
+  return el("button", { type: "button", class: "quiet needs-admin", onclick: cancel }, "Cancel");
 }

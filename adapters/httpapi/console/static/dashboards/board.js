@@ -1,19 +1,23 @@
 // One dashboard: its panels, and the time range and variables that they share. Both are in the URL.
 
 import { now } from "../base/api.js";
+import { isPeriod } from "../base/calendartime.js";
 import { moment } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
+import { canCompare, comparisons } from "../query/comparison.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
 import { metricsOf, namesAllMetrics } from "../query/languages.js";
 import { dependsOnZone, hasRange, moves, queries, range, read } from "../query/query.js";
+import { isOpen, rangeNameOf } from "../query/range.js";
 import { chosenIn } from "../query/variables.js";
-import { copyButton, el, keepFocus, options, update } from "../widgets/dom.js";
-import { canRefresh, timeRange, zoomed } from "../widgets/times.js";
+import { copyButton, el, escapeControls, keepFocus, options, update } from "../widgets/dom.js";
+import { canRefresh, comparisonSelect, timeRange, zoomed } from "../widgets/times.js";
 import { BoardEditor, createDashboard } from "./boardeditor.js";
 import { Grid } from "./boardgrid.js";
 import { choicePicker } from "./choicepicker.js";
 import { dependentsOf, pin, resolveVariables } from "./choices.js";
 import { Enlargement, withoutPanel } from "./enlarged.js";
+import { follow } from "./follower.js";
 import { HostPanel, listsHosts } from "./hostpanel.js";
 import { intervalOf } from "./interval.js";
 import { omissionNotice } from "./omissions.js";
@@ -38,25 +42,63 @@ export class Board {
     this.offers = new Map(); // of imported variables
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
     const copy = () => createDashboard(dashboard, withoutPanel(this.parameters));
-    const action = this.editor?.toggle ??
-      el("button", { type: "button", class: "quiet", onclick: copy }, "Save a copy");
+    const actions = this.editor === null ?
+      el("button", { type: "button", class: "quiet needs-admin", onclick: copy }, "Save a copy") :
+      [this.editor.add, this.editor.toggle];
+    const kiosk = el("button", {
+      type: "button", class: "quiet wide", title: "Hides the navigation and the controls, until Escape",
+      onclick: () => this.go({ kiosk: ["1"] }),
+    }, "Kiosk");
+    this.title = el("h1");
+    this.removal = el("p", { class: "alarm removal", role: "alert" });
     this.root = el("div", { class: "board" },
       el("div", { class: "row apart" },
-        el("div", { class: "row wrap heading" }, el("h1", {}, dashboard.name), this.note),
-        el("div", { class: "row" }, copyButton(() => location.href, "Copy the link"), action)),
-      this.controls, this.editor?.bar, this.enlargement.root, this.omissions, this.grid.root);
+        el("div", { class: "row wrap heading" }, this.title, this.note),
+        el("div", { class: "row wrap board-actions" },
+          kiosk, copyButton(() => location.href, "Copy the link"), actions)),
+      this.removal, this.controls, this.editor?.bar, this.enlargement.root, this.omissions, this.grid.root);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();
       this.grid.close();
     });
+    document.addEventListener("keydown", (event) => {
+      const isTaken = event.defaultPrevented || this.enlargement.isOpen || document.querySelector("dialog[open]");
+      if (event.key === "Escape" && this.parameters.has("kiosk") && !isTaken) this.go({ kiosk: [] });
+    }, { signal });
     this.adopt(dashboard);
+    if (this.editor !== null) follow(this, signal);
   }
 
-  // adopt shows a revision of the dashboard. Unchanged panels keep their data.
+  get isGone() {
+    return this.root.matches(".gone");
+  }
+
+  // isInUse reports whether a field above the panels has text that is not applied yet. Dialogs outlast any revision.
+  get isInUse() {
+    const input = this.controls.querySelector("input:focus");
+    return input !== null && input.value !== input.defaultValue;
+  }
+
+  // showGone replaces the panels with a notice, until a dashboard of this name is adopted again.
+  showGone() {
+    this.root.classList.add("gone");
+    update(this.removal, el("strong", {}, "This dashboard was deleted, or renamed and changed."),
+      el("a", { href: "#/dashboards" }, "All dashboards"));
+  }
+
+  // adopt shows a revision of the dashboard, also one under a new name. Unchanged panels keep their data.
   adopt(dashboard) {
     if (this.signal.aborted) return;
     this.dashboard = { variables: [], ...dashboard };
+    this.root.classList.remove("gone");
+    this.removal.replaceChildren();
+    update(this.title, dashboard.name);
+    if (this.parameters.get("name") !== dashboard.name) {
+      this.parameters.set("name", dashboard.name);
+      history.replaceState(null, "", `#/dashboards?${this.parameters}`);
+      document.title = `${escapeControls(dashboard.name)} · RaftMetrics`;
+    }
     this.omissions.replaceChildren(...omissionNotice(dashboard.omitted ?? [], () => this.editor.forgetOmitted()));
     const unused = new Set(this.panels);
     this.panels = dashboard.charts.map((chart) => {
@@ -97,10 +139,9 @@ export class Board {
     this.turn = new AbortController();
     this.refresher.resetAll();
     this.allPanels().forEach((panel) => panel.deselect());
-    const zoned = this.panels.filter(({ zone }) => zone !== null);
-    const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
-      zoned.find(({ window }) => window !== "auto") ?? zoned[0];
-    const zone = leading?.zone ?? parameters.get("zone");
+    const compare = parameters.get("compare");
+    this.compare = compare === null || comparisons.has(compare) ? compare : "";
+    const zone = this.zoneFor(parameters);
     if (zone === null || !useZone(zone)) useZone(preferredZone());
     const saved = this.sharingTime.map((panel) => timeOf(panel.template));
     const inURL = timeOf(read(parameters.toString()));
@@ -122,6 +163,17 @@ export class Board {
     }
     this.replaceControls(() => this.controls.replaceChildren(this.timeControls(), ...this.pickers()));
     this.refresher.update();
+  }
+
+  // zoneFor returns the zone that the dashboard was saved with, or that a URL names, or null. A panel such as "last 7d"
+  // is the same in all zones, so its own counts only once the reader chooses days.
+  zoneFor(parameters) {
+    const zoned = this.panels.filter(({ zone }) => zone !== null);
+    const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
+      zoned.find(({ window }) => window !== "auto") ?? zoned[0];
+    const needsDays = isPeriod(parameters.get("from") ?? "") || Boolean(this.compare);
+    const saved = needsDays ? this.panels.map(({ savedZone }) => savedZone).find(Boolean) : undefined;
+    return leading?.zone ?? parameters.get("zone") ?? saved ?? null;
   }
 
   // sharingTime returns the panels whose saved time range is that of the dashboard.
@@ -158,7 +210,7 @@ export class Board {
   }
 
   select(panel, chosen) {
-    if (!panel.select(chosen, this.override, this.fitted)) return;
+    if (!panel.select(chosen, this.override, this.fitted, this.compare)) return;
     this.refresher.reset(panel);
     panel.showRange(this.differ && this.override === null);
   }
@@ -189,9 +241,19 @@ export class Board {
     const state = this.showsHistory ? "no samples since" : "loaded";
     const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
     const isPaused = canRefresh(this.shownTime) && this.intervals().every((interval) => interval === "");
-    const parts = [this.editor === null && "built in", isPaused && "paused", `${state} ${time} ${zoneName()}`];
+    const parts = [
+      this.editor === null && "built in", this.parameters.has("kiosk") && this.hiddenRange(), isPaused && "paused",
+      `${state} ${time} ${zoneName()}`,
+    ];
     update(this.note, parts.filter(Boolean).join(" · "));
     this.note.classList.toggle("problem", this.showsHistory || isPaused);
+  }
+
+  // hiddenRange names the time range in place of its controls, unless each panel names its own.
+  hiddenRange() {
+    if ((this.differ && this.override === null) || isOpen(this.shownTime)) return "";
+    const { from, to } = range(this.shownTime);
+    return rangeNameOf(this.shownTime) ?? `${moment(from)} – ${moment(to)}`;
   }
 
   // allPanels includes the repetitions and the enlarged one.
@@ -201,6 +263,7 @@ export class Board {
 
   // panelsInView returns those to load. An imported dashboard may have hundreds, which wait until they are visible.
   panelsInView() {
+    if (this.isGone) return [];
     const { isOpen, panel } = this.enlargement;
     if (isOpen) return panel === undefined ? [] : [panel];
     const panels = this.dashboard.imported ? this.grid.visible() : this.panels;
@@ -262,11 +325,12 @@ export class Board {
     const controls = timeRange(time, (next) => {
       if (next.refresh !== time.refresh && sameTime(next, time)) this.go({ refresh: [next.refresh || "off"] });
       else this.setTime(next);
-    });
+    }, { comparison: this.comparisonControl() });
     if (time.refresh !== "auto") controls.querySelector("[name=refresh]")?.append(...options(["auto"]));
     if (!this.differ && this.hasSavedRange) return controls;
     if (this.override === null) controls.querySelector("[aria-current]")?.removeAttribute("aria-current");
     if (this.override === null && this.differ) { // no single range describes the panels
+      Object.assign(controls.querySelector("[name=period]"), { value: "", className: "" });
       for (const end of controls.querySelectorAll("input")) Object.assign(end, { value: "", placeholder: "as saved" });
     }
     controls.querySelector(".tabs").prepend(el("button", {
@@ -275,6 +339,17 @@ export class Board {
       onclick: () => this.go({ span: [], from: [], to: [] }),
     }, this.differ ? "as saved" : "auto"));
     return controls;
+  }
+
+  // comparisonControl starts with the comparison that all panels have, if they agree.
+  comparisonControl() {
+    const saved = new Set(this.panels.flatMap(({ template }) => (canCompare(template) ? template.compare : [])));
+    const common = saved.size > 1 ? "saved" : [...saved][0] ?? "";
+    const value = this.compare ?? common;
+    const first = [
+      ...(common === "saved" ? [["saved", "Compare as saved"]] : []), ["", value === "" ? "Compare" : "No comparison"],
+    ];
+    return comparisonSelect(value, (next) => this.go({ compare: next === common ? [] : [next || "off"] }), first);
   }
 
   pickers() {

@@ -36,7 +36,8 @@ export class BoardEditor {
     this.status = el("span", { role: "status" });
     this.toggle = button("Edit the dashboard", () => this.setEditing(this.bar.hidden));
     this.add = button("Add a panel", () => this.editPanel(null));
-    this.bar = el("div", { class: "row wrap", hidden: true }, this.add,
+    for (const control of [this.toggle, this.add]) control.classList.add("needs-admin");
+    this.bar = el("div", { class: "row wrap editor-bar needs-admin", hidden: true },
       button("Variables", () => editVariables(board, (edit) => this.save(edit))),
       button("Rename", () => this.rename()),
       button("Delete the dashboard", () => this.confirmDeletion()), this.status);
@@ -46,6 +47,7 @@ export class BoardEditor {
   setAvailable(available) {
     if (!available) this.setEditing(false);
     this.toggle.hidden = !available;
+    this.add.hidden = !available;
   }
 
   setEditing(editing) {
@@ -143,16 +145,17 @@ export class BoardEditor {
       original = null;
       throw new Error("Somebody else changed or removed this panel. Save again to add yours as a new panel.");
     });
-    editPanel(chart, this.board, onSave).addEventListener("close", () => this.focus(index, "Edit the panel"));
+    const refocus = () => (this.bar.hidden ? this.add.focus() : this.focus(index, "Edit the panel"));
+    editPanel(chart, this.board, onSave).addEventListener("close", refocus);
   }
 
   rename() {
-    const { dashboard, parameters } = this.board;
-    const input = nameInput(dashboard.name);
+    const { board } = this;
+    const input = nameInput(board.dashboard.name);
     const onSubmit = async () => {
       const name = input.value.trim();
-      await renameDashboard(dashboard.name, name);
-      location.replace(addressWith(name, parameters));
+      await renameDashboard(board.dashboard.name, name);
+      location.replace(addressWith(name, board.parameters));
     };
     dialog({ title: "Rename the dashboard", action: "Save", onSubmit },
       field("Name", input), el("p", { class: "soft" }, "Links with the old name stop working."));

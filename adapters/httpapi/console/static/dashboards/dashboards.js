@@ -9,6 +9,7 @@ import { Board } from "./board.js";
 import { createDashboard } from "./boardeditor.js";
 import { importDashboard } from "./boardimport.js";
 import { builtIn } from "./builtin.js";
+import { findRenamed } from "./follower.js";
 import { dashboardAddress, dashboardPath, savedDashboard, savedDashboards } from "./saved.js";
 
 // availableBuiltIn returns the built-in dashboards whose metrics exist, each with its address in the console.
@@ -19,6 +20,9 @@ export async function availableBuiltIn(signal) {
     .map((dashboard) => ({ ...dashboard, address: `${dashboardAddress(dashboard.name)}&builtin=1` }));
 }
 
+const keyOf = (parameters) => JSON.stringify([parameters.get("name"), parameters.has("builtin")]);
+const searchMin = 7; // saved dashboards, from which the list has a search
+
 const problem = (text) => el("p", { class: "problem", role: "alert" }, text);
 
 // dashboards shows what the URL names. onUpdate receives a function that shows another URL; the panels of a dashboard
@@ -27,13 +31,13 @@ export function dashboards(main, search, signal, onUpdate) {
   let shown = null;
   const show = (next) => {
     const parameters = new URLSearchParams(next);
-    const key = JSON.stringify([parameters.get("name"), parameters.has("builtin")]);
-    if (shown?.key === key && shown.board !== undefined) {
+    document.body.classList.toggle("kiosk", parameters.has("kiosk") && parameters.has("name"));
+    if (shown?.board !== undefined && keyOf(shown.board.parameters) === keyOf(parameters)) {
       shown.board.navigate(parameters);
       return;
     }
     shown?.leave.abort();
-    const here = { key, search: next, leave: new AbortController() };
+    const here = { search: next, leave: new AbortController() };
     shown = here;
     document.title = `${escapeControls(parameters.get("name") || "Dashboards")} · RaftMetrics`;
     main.replaceChildren(el("p", { class: "note", role: "status" }, "Loading…"));
@@ -41,7 +45,10 @@ export function dashboards(main, search, signal, onUpdate) {
       here.board = board;
     });
   };
-  signal.addEventListener("abort", () => shown.leave.abort());
+  signal.addEventListener("abort", () => {
+    shown.leave.abort();
+    document.body.classList.remove("kiosk");
+  });
   onRecovery(signal, () => {
     if (!showsOutage(main)) return;
     if (shown.board === undefined) show(shown.search);
@@ -76,13 +83,23 @@ async function open(main, parameters, signal) {
 async function find(parameters, signal) {
   const name = parameters.get("name");
   const fallback = builtIn.find((dashboard) => dashboard.name === name);
-  if (fallback === undefined) return { dashboard: await request(dashboardPath(name), { signal }) };
+  if (fallback === undefined) return { dashboard: await findSaved(name, signal) };
   if (parameters.has("builtin")) return { dashboard: fallback };
   try {
     return { dashboard: (await savedDashboard(name, signal)) ?? fallback };
   } catch (failure) {
     if (failure.status === 403) return { dashboard: fallback };
     return { dashboard: fallback, warning: `This is the built-in one; saved ones cannot be read: ${failure.message}` };
+  }
+}
+
+async function findSaved(name, signal) {
+  try {
+    return await request(dashboardPath(name), { signal });
+  } catch (failure) {
+    const renamed = failure.code === "document_unknown" ? await findRenamed(name, signal) : undefined;
+    if (renamed === undefined) throw failure;
+    return renamed;
   }
 }
 
@@ -96,15 +113,29 @@ async function list(main, signal) {
   const reload = () => open(main, new URLSearchParams(), signal);
   main.replaceChildren(
     el("div", { class: "row apart" }, el("h1", {}, "Dashboards"),
-      el("div", { class: "row" },
+      el("div", { class: "row needs-admin" },
         el("button", { type: "button", class: "quiet", onclick: () => importDashboard(reload) }, "Import from Grafana"),
         el("button", { type: "button", class: "quiet", onclick: () => createDashboard() }, "New dashboard"))),
+    saved.value?.length >= searchMin ? searchField(main) : "",
     section("Saved", saved, ["There is none yet. Create or import one, or press “Save this chart” in ",
       el("a", { href: "#/explore" }, "Explore"), "."]),
     section("Built in", available, `They appear when their metrics exist: ${needs}.`));
 }
 
-function card({ name, address = dashboardAddress(name), charts, variables = [] }) {
-  const facts = [counted(charts.length, "panel"), ...variables.map((v) => `$${v.name}`)];
-  return el("li", {}, el("a", { href: address }, name), el("span", { class: "soft" }, facts.join(" · ")));
+// searchField hides the cards whose names lack one of its words.
+function searchField(main) {
+  const note = el("span", { class: "note", role: "status" });
+  const oninput = ({ target }) => {
+    const words = target.value.toLowerCase().split(/\s+/);
+    const cards = [...main.querySelectorAll(".boards li")];
+    for (const one of cards) one.hidden = !words.every((word) => one.firstChild.text.toLowerCase().includes(word));
+    note.textContent = cards.every(({ hidden }) => hidden) ? "No dashboard matches." : "";
+  };
+  const label = "Find a dashboard";
+  const input = el("input", { type: "search", class: "find", placeholder: label, "aria-label": label, oninput });
+  return el("div", { class: "row" }, input, note);
+}
+
+function card({ name, address = dashboardAddress(name), charts }) {
+  return el("li", {}, el("a", { href: address }, name), el("span", { class: "soft" }, counted(charts.length, "panel")));
 }

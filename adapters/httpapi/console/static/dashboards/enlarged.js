@@ -138,7 +138,7 @@ function linksOf({ exploreAddress = "", link }) {
   if (query === undefined) return [];
   const canAlert = others.length === 0 && sourceOf(query).canAlert(query);
   return [
-    canAlert && el("a", { href: chartRuleAddress(query) }, "Alert on this"),
+    canAlert && el("a", { href: chartRuleAddress(query), class: "needs-admin" }, "Alert on this"),
     el("a", { href: `${exploreAddress}&${new URLSearchParams({ title: link.textContent })}` }, "Open in Explore"),
   ];
 }

@@ -31,6 +31,7 @@ export class HostPanel extends Panel {
    */
   async load({ to }, signal) {
     const kept = ["span", "from", "to", "refresh"].map((name) => [name, this.#parameters().get(name) ?? ""]);
+    if (this.#parameters().has("kiosk")) kept.push(["kiosk", "1"]);
     await this.#table.load({ signal, time: iso(Math.min(to, now())), instances: this.chosen.get("instance") }, kept);
     if (signal.aborted) return;
     this.root.classList.remove("outdated");

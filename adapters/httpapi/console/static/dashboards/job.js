@@ -28,7 +28,7 @@ export class Job {
   /** @type {{ began: number, stop: AbortController } | undefined} */
   #attempt;
   #deadline = deadlineMin;
-  #lastDuration = Infinity;
+  #lastDuration = 0;
   #pauseEnd = 0;
 
   get isRunning() {
@@ -66,7 +66,7 @@ export class Job {
   /** @param {number} asOf */
   finish(asOf) {
     const duration = this.runningFor;
-    // One slow load after a quick one has waited, as for a failover. That must not stop a display for minutes.
+    // A single slow load has waited, as for cold caches or a failover. That must not stop a display for minutes.
     const cost = Math.min(duration, this.#lastDuration);
     this.#pauseEnd = clock() + costFactor * cost;
     this.#deadline = Math.min(Math.max(deadlineMin, 2 * duration), deadlineMax);

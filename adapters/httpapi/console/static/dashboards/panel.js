@@ -4,17 +4,19 @@ import { duration, moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { parseColumns } from "../query/columns.js";
 import { measureExtent, overAllData } from "../query/fit.js";
+import { bothPeriods } from "../query/lines.js";
 import { drawingOf } from "../query/look.js";
 import {
-  address, calendar, dependsOnZone, hasInput, inWords, iso, moves, queries, range, read,
+  address, calendar, dependsOnZone, hasInput, inWords, moves, queries, range, read,
 } from "../query/query.js";
-import { isOpen, isRelative } from "../query/range.js";
+import { isOpen, rangeNameOf, resolved } from "../query/range.js";
 import { subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";
 import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
 import { el, keepFocus, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";
+import { typosIn } from "../widgets/typos.js";
 import { Chart } from "../chart/chart.js";
 import { legend, names } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
@@ -23,9 +25,6 @@ import { instantTable } from "../chart/table.js";
 import { detachChart } from "./allvalues.js";
 
 const columnsInHalf = 4; // a table with more takes the whole width
-const currentPeriods = new Map([
-  ["today", "today"], ["now/d", "today"], ["now/w", "this week"], ["now/M", "this month"], ["now/y", "this year"],
-]);
 const collator = new Intl.Collator(undefined, { numeric: true });
 
 export class Panel {
@@ -35,12 +34,14 @@ export class Panel {
     this.large = large;
     this.saved = saved;
     this.template = read(saved.questions);
+    this.typos = typosIn(saved.questions);
     this.view = ["stat", "table", "hosts"].includes(this.template.view) ? this.template.view : "lines";
     // Days and months are what such a panel is about, so it keeps them in any time range, and in their zone.
     this.window = this.template.window in calendar ? this.template.window : "auto";
     const zone = new URLSearchParams(saved.questions).get("zone");
     const keepsZone = this.window !== "auto" || isOpen(this.template) || dependsOnZone(this.template);
-    this.zone = keepsZone && zone !== "local" ? zone : null;
+    this.savedZone = zone === "local" ? null : zone;
+    this.zone = keepsZone ? this.savedZone : null;
     this.cost = Math.max(1, queries(this.template).filter(hasInput).length);
     this.hasOwnRange = this.template.own_range === "1";
     this.tableState = {};
@@ -71,15 +72,16 @@ export class Panel {
     this.chart?.close();
   }
 
-  // select sets what the next load shows: the values of the variables, and the time range unless time is null, which
-  // keeps the saved one. Until then the panel is dimmed. Its link omits fitted ends, which would be saved as chosen ones.
-  // It reports whether that differs from the last selection.
-  select(chosen, time, fitted) {
+  // select sets what the next load shows: the values of the variables, and the time range and the comparison unless
+  // they are null, which keeps the saved ones. Until then the panel is dimmed. Its link omits fitted ends, which would
+  // be saved as chosen ones. It reports whether that differs from the last selection.
+  select(chosen, time, fitted, compare = null) {
     this.keepsRange = this.hasOwnRange && (time === null || moves(time)); // as in Grafana, fixed dates replace it
-    const chart = time === null || this.keepsRange ? this.template : { ...this.template, ...time, window: this.window };
+    const timed = time === null || this.keepsRange ? this.template : { ...this.template, ...time, window: this.window };
+    const chart = { ...timed, compare: compare ?? timed.compare };
     this.chosen = chosen;
     this.query = chart;
-    this.failure = null;
+    this.failure = this.typos.errors.length === 0 ? null : new Error(this.typos.errors.join(" "));
     let detached = chart;
     try {
       this.query = fillChart(chart, chosen);
@@ -89,7 +91,9 @@ export class Panel {
     }
     const title = fillTitle(this.saved.title, chosen) || inWords(this.query);
     const linked = fitted?.to ? overAllData(detached) : detached;
-    this.exploreAddress = address({ ...linked, zone: this.zone ?? "local" });
+    const isReadable = this.typos.errors.length === 0; // or else Explore says what is wrong
+    this.exploreAddress = isReadable ? address({ ...linked, zone: this.zone ?? "local" }) :
+      `#/explore?${this.saved.questions}`;
     this.link.href = this.exploreAddress;
     this.query = { ...this.query, ...fitted };
     const selection = JSON.stringify([title, { ...this.query, extent: null }, this.zone, this.failure?.message]);
@@ -118,10 +122,7 @@ export class Panel {
   // showRange names the panel's time range, for a dashboard whose panels differ in it.
   showRange(shown) {
     const { from, to } = range(this.query);
-    const start = this.query.from || `-${this.query.span}`;
-    const endsNow = start.startsWith("-") && isRelative(this.query) && this.query.to === "";
-    const period = ["", "now"].includes(this.query.to) ? currentPeriods.get(start) : undefined;
-    const text = endsNow ? `last ${start.slice(1)}` : period ?? `${moment(from)} – ${moment(to)}`;
+    const text = rangeNameOf(this.query) ?? `${moment(from)} – ${moment(to)}`;
     this.ownRange.textContent = (shown || this.keepsRange) && !isOpen(this.query) ? text : "";
   }
 
@@ -129,8 +130,7 @@ export class Panel {
   async load(shared, signal) {
     try {
       if (this.failure !== null) throw this.failure;
-      const { from, to } = isOpen(this.query) ? await this.openRange(signal) : shared;
-      const query = { ...this.query, from: iso(from), to: iso(to), relative: isRelative(this.query) };
+      const query = resolved(this.query, isOpen(this.query) ? await this.openRange(signal) : shared);
       const result = await (this.view === "lines" ? runQueries : runInstant)(query, signal);
       if (signal.aborted) return;
       if (this.saved.title.includes("__")) {
@@ -166,7 +166,7 @@ export class Panel {
   }
 
   showLines(query, { data, rows, span }) {
-    if (!data.lines.some(({ values }) => values.some((value) => value !== null))) {
+    if (!data.lines.flatMap(bothPeriods).some(({ values }) => values.some((value) => value !== null))) {
       const hasRows = rows?.length > 0; // of an SQL query without a time column
       this.fill(hasRows ? rowsTable(rows, { ...query, state: this.tableState }) : null, false);
       return hasRows;
@@ -198,7 +198,7 @@ export class Panel {
   // explain shows failures and warnings, or that there is no data.
   explain({ results }, hasData) {
     const failures = new Map(results.flatMap(({ failure }) => (failure ? [[failure.message, failure]] : [])));
-    const warnings = new Set(results.flatMap((result) => result.warnings ?? []));
+    const warnings = new Set([...this.typos.warnings, ...results.flatMap((result) => result.warnings ?? [])]);
     if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
       warnings.add(`The windows are those of ${zoneName()}. Explore has those of ${this.zone}.`);
     }

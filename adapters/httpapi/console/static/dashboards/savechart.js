@@ -11,7 +11,7 @@ export const questionsOf = (chart) => address(chart).split("?")[1] ?? "";
 
 // saveChartButton opens a dialog that saves the chart that chart() returns to a dashboard.
 export function saveChartButton(chart) {
-  return el("button", { type: "button", class: "quiet", onclick: () => open(chart()) }, "Save this chart");
+  return el("button", { type: "button", class: "quiet needs-admin", onclick: () => open(chart()) }, "Save this chart");
 }
 
 function open(chart) {

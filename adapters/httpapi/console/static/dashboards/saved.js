@@ -53,11 +53,14 @@ export function saveAs(name, { charts = [], variables, omitted, imported, versio
   });
 }
 
+// hasPlaceholders reports whether a dashboard was read from a node whose release lacks some of its settings.
+export const hasPlaceholders = ({ charts }) => charts.some(({ questions }) => questions === "");
+
 // renameDashboard deletes the original only after its copy is stored, so a failure leaves both.
 export async function renameDashboard(from, to) {
   if (from === to) return;
   const original = await request(dashboardPath(from));
-  if (original.charts.some(({ questions }) => questions === "")) throw new Error(olderNode); // its placeholders
+  if (hasPlaceholders(original)) throw new Error(olderNode);
   await saveAs(to, original);
   try {
     const { revision } = await request(dashboardPath(from));

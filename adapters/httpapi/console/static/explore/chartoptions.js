@@ -2,7 +2,6 @@
 // The fields of Explore that are rarely needed, and the button Options that reveals them.
 
 import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
-import { canCompare, comparisonChoices, comparisonOf } from "../query/comparison.js";
 import { isAggregate } from "../query/functions.js";
 import { languageOf } from "../query/languages.js";
 import { decimalsChoices, statLookOf, statLooks } from "../query/look.js";
@@ -29,7 +28,7 @@ const withCount = (label, count) => (count === 0 ? label : `${label} (${count})`
 export function optionsButton(chart, disclosure) {
   const { top, axis, min, max, thresholds, bar, decimals } = chart;
   const ofQueries = queries(chart).flatMap(({ legend, levels }) => [legend, levels]);
-  const values = [top, axis, min, max, thresholds, bar, decimals, comparisonOf(chart), ...ofQueries];
+  const values = [top, axis, min, max, thresholds, bar, decimals, ...ofQueries];
   const button = el("button", { type: "button", name: "options", class: "quiet" },
     withCount("Options", values.filter(Boolean).length));
   button.ariaExpanded = disclosure.expanded;
@@ -46,14 +45,13 @@ export function optionsButton(chart, disclosure) {
  */
 export function optionFields(chart, go) {
   const isChart = chart.view === "";
-  const select = (/** @type {"top" | "axis" | "compare"} */ name, /** @type {unknown[]} */ choices) =>
+  const select = (/** @type {"top" | "axis"} */ name, /** @type {unknown[]} */ choices) =>
     el("select", { name, onchange: (/** @type {Change} */ { target }) => go({ ...chart, [name]: target.value }) },
       options(choices, chart[name]));
   const days = el("select", { name: "days" }, options(dayFormats, dayFormat()));
   days.addEventListener("change", () => setDayFormat(days.value));
   const onclick = () => editThresholds(chart, (thresholds) => go({ ...chart, thresholds }));
   return el("div", { class: "parts presentation" },
-    canCompare(chart) && field("Compare with", select("compare", comparisonChoices)),
     field("Zone", zoneInput(chart, go)),
     legendFields(chart, go),
     (isChart || queries(chart).some(isAggregate)) && field("Series", select("top", topChoices(chart))),

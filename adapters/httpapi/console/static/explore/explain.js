@@ -1,9 +1,10 @@
 // Says why a query of Explore failed or found nothing, and what to do about it.
 
-import { now } from "../base/api.js";
+import { now, request, url } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { metricsIn, overAllData, wholeRange } from "../query/fit.js";
 import { address, hasInput, queries, range } from "../query/query.js";
+import { filterParameters } from "../query/request.js";
 import { expand } from "../query/sources/promql.js";
 import { el } from "../widgets/dom.js";
 import { markError } from "../widgets/editor.js";
@@ -53,8 +54,16 @@ async function pointToSamples(chart, query, signal) {
   const isForm = query.mode === "form";
   if (!isForm && stored.from <= shown.to && stored.to >= shown.from) return false;
   const hasFilters = isForm && query.filters.length > 0;
+  const newest = hasFilters ? await newestTime(query, signal) : stored.to;
+  if (Number.isNaN(newest)) return el("p", { class: "note" }, "No samples have these tags.");
   const href = address(overAllData(chart));
   return el("p", { class: "note" }, `No samples${hasFilters ? " with these tags" : ""} `,
     `${chart.view === "" ? "in this span" : "at this time"}. `,
-    `The newest is ${duration(Math.max(0, now() - stored.to))} old: `, el("a", { href }, "show the whole range"));
+    `The newest is ${duration(Math.max(0, now() - newest))} old: `, el("a", { href }, "show the whole range"));
+}
+
+// newestTime returns that of the samples that the form's filters select, or NaN.
+async function newestTime(query, signal) {
+  const path = url(`/metrics/${encodeURIComponent(query.metric)}`, filterParameters(query));
+  return Date.parse((await request(path, { signal, also: 404 }))?.timestamp);
 }

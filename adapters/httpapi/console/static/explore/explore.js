@@ -17,6 +17,7 @@ import { chartRuleAddress } from "../widgets/rulelinks.js";
 import { onRecovery } from "../widgets/status.js";
 import { Suggestions } from "../widgets/suggest.js";
 import { canRefresh, zoomed } from "../widgets/times.js";
+import { typosIn } from "../widgets/typos.js";
 import { csvButton } from "../chart/csv.js";
 import { firstSample } from "../cluster/start.js";
 import { saveChartButton } from "../dashboards/savechart.js";
@@ -74,7 +75,7 @@ class Explorer {
     this.tabs = el("div", { class: "tabs", role: "group", "aria-label": "View" });
     this.problems = el("div", { class: "explanations", role: "alert" });
     this.warnings = el("div", { class: "explanations warnings", role: "status" });
-    this.alertLinks = el("div", { class: "row wrap alert-links" });
+    this.alertLinks = el("div", { class: "row wrap alert-links needs-admin" });
     this.command = el("code");
     const fileName = () => (this.incomplete ? "part of " : "") + inWords(this.query);
     this.csv = csvButton(() => this.view.exported(), fileName);
@@ -110,6 +111,7 @@ class Explorer {
     if (query.mode === "form" && query.metric === "") Object.assign(query, this.first);
     const title = new URLSearchParams(search).get("title");
     if (title) this.panel = { title, words: inWords(query) };
+    this.typos = typosIn(search).errors;
     this.hasZone = zone !== null;
     this.query = query;
     this.view = query.view === "" ? this.lines : this.instant;
@@ -180,7 +182,8 @@ class Explorer {
     this.csv.disabled = false;
     const warning = (i) => (text, n) => el("p", { class: "alarm" }, results.length > 1 && `Query ${i + 1}: `, text,
       n === 0 && sumLink(outcome.all, i, results[i]));
-    patch(this.warnings, results.flatMap(({ warnings }, i) => warnings.map(warning(i))),
+    const typos = this.typos.map((text) => el("p", { class: "alarm" }, `${text} This result is without it.`));
+    patch(this.warnings, typos, results.flatMap(({ warnings }, i) => warnings.map(warning(i))),
       this.incomplete && sourceOf(this.query).canAlert(this.query) &&
         el("p", { class: "note" }, "An alert on this covers all series."));
   }

@@ -66,7 +66,8 @@ export function cardinality(main, parameters, signal) {
     el("div", { class: "row apart" },
       el("div", { class: "subject" }, el("a", { href: "#/metrics" }, "All metrics"), el("h1", {}, metric)),
       el("div", { class: "row" }, el("a", { href: chartAddress(metric) }, "Show in Explore"),
-        el("button", { type: "button", class: "quiet", onclick: () => remove(null, null) }, "Delete the metric…")),
+        el("button", { type: "button", class: "quiet needs-admin", onclick: () => remove(null, null) },
+          "Delete the metric…")),
       about),
     outcome, body);
   fetchMetadata(signal, metric).then(

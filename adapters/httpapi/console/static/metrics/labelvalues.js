@@ -17,7 +17,7 @@ export function labelValues(view, { tag: label, values, exact }, remove, signal)
     type: "search", class: "find", placeholder: "Search values", "aria-label": "Search values",
   });
   const deleteButton = (text, value, description) => el("button", {
-    type: "button", class: "quiet", "aria-label": description, onclick: () => remove(label, value),
+    type: "button", class: "quiet needs-admin", "aria-label": description, onclick: () => remove(label, value),
   }, text);
   const row = ({ value, series }) => el("tr", {},
     el("th", { scope: "row" }, value), !view.ended && el("td", {}, series),

@@ -7,7 +7,7 @@ import { significant, tokenize } from "../promql/lexer.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { hasBars } from "./look.js";
 import { growsWithWindow } from "./queryanalysis.js";
-import { isRelative, range } from "./range.js";
+import { range } from "./range.js";
 import { fillVariables, promDuration, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {{ kind: string, text: string }} Token */
@@ -24,6 +24,20 @@ export function hasTotal(promql) {
   const called = tokenize(promql).flatMap((token) => (token?.kind === "function" ? token.text : []));
   const isMeter = called.includes("max_over_time") && called.includes("min_over_time");
   return isMeter || called.some((name) => totals.includes(name));
+}
+
+/**
+ * leadOf returns the milliseconds by which the bars of a query are evaluated before the end of their step. A range of
+ * PromQL includes its end, but a sample at midnight belongs to the day that begins, as in the form and in SQL.
+ * @param {Query} query
+ * @param {import("./sources/source.js").Analysis} [analysis]
+ */
+export function leadOf(query, analysis) {
+  if (!hasBars(query) || barPeriodOf(query) !== undefined || analysis?.usesStartOrEnd) return 0;
+  const tokens = tokensOf(query).filter(({ kind }) => kind !== "string" && kind !== "comment");
+  const called = tokens.filter(({ kind, text }) => kind === "function" && totals.includes(text));
+  const hasSubquery = /\[[^\]]*:/.test(tokens.map(({ text }) => text).join(""));
+  return called.length > 0 && called.every(({ text }) => text.endsWith("_over_time")) && !hasSubquery ? 1 : 0;
 }
 
 /**
@@ -67,9 +81,11 @@ export function asBars(all, query, analysis) {
   const until = all.reduce((latest, { points }) => Math.max(latest, points.at(-1)?.[0] ?? 0), 0);
   const period = barPeriodOf(query);
   const additive = hasTotal(query.promql) && period === undefined;
-  const summable = additive && (growsWithWindow(analysis) || analysis?.totalRanges?.includes(step / units.s));
+  const cutsFirst = firstBarOf(query, until, analysis) !== undefined;
+  const isTotal = additive && (growsWithWindow(analysis) || analysis?.totalRanges?.includes(step / units.s));
+  const summable = isTotal && (cutsFirst || from % step === 0); // and so covers nothing before the range
   const partial = period === undefined && until % step !== 0 ? [startOf(until)] : [];
-  if (firstBarOf(query, until, analysis) !== undefined) partial.unshift(startOf(from));
+  if (cutsFirst) partial.unshift(startOf(from));
   return all.filter(({ points }) => (points.at(-1)?.[0] ?? Infinity) > from).map((one) => ({
     ...one, step, width: step, period, until, partial, additive, summable,
     points: one.points.filter(([time]) => time > from).map(([time, value]) => [startOf(time), value]),
@@ -96,7 +112,7 @@ function spellsOutStep(tokens, step) {
 
 /**
  * firstBarOf returns the expression and the time for the first bar of a total, if the time range begins within its
- * step. A whole step would count what happened before. A relative start such as -7d is arbitrary, and cuts nothing.
+ * step. A whole step would count what happened before.
  * @param {Query} query
  * @param {number} end of the chart
  * @param {import("./sources/source.js").Analysis} [analysis]
@@ -104,12 +120,12 @@ function spellsOutStep(tokens, step) {
 export function firstBarOf(query, end, analysis) {
   const { from } = range(query);
   const step = widthOf(windowOf(query));
-  const isCut = hasBars(query) && from % step !== 0 && !isRelative(query);
+  const isCut = hasBars(query) && from % step !== 0;
   if (!isCut || !hasTotal(query.promql) || barPeriodOf(query) !== undefined || analysis?.usesStartOrEnd) {
     return undefined;
   }
   const time = Math.min(Math.ceil(from / step) * step, end);
-  const expr = lastBarOf(query, time - from + 1); // A range of PromQL excludes its start.
+  const expr = lastBarOf(query, time - leadOf(query, analysis) - from + 1); // A range of PromQL excludes its start.
   return expr === undefined ? undefined : { expr, time };
 }
 

@@ -6,7 +6,6 @@ import { request, url } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { functionOf, isAcrossSeries, isAggregate, labelOf, takesSamples } from "./functions.js";
 import { followsWindows } from "./languages.js";
-import { isRelative } from "./range.js";
 import { filterParameters } from "./request.js";
 import { asForm } from "./spacing.js";
 import { averagesSamples, hasTranslation, translatedView } from "./translate.js";
@@ -98,10 +97,7 @@ async function differences(query, form, signal) {
   if (query.window !== "auto" && (isChart || isAcrossSeries(form)) && windowOf(query) !== windowOf(form)) {
     reasons.push(`the window is ${windowOf(query)}, not ${windowOf(form)}`);
   }
-  if (query.mode === "sql" && isAggregate(form)) {
-    if (isChart && isRelative(query)) reasons.push("the first window begins at $from, while the form shows all of it");
-    return reasons;
-  }
+  if (query.mode === "sql" && isAggregate(form)) return reasons;
   if (isChart && !followsWindows(query)) {
     reasons.push("values are dated by the end of fixed steps, not by the start of calendar windows");
   }

@@ -47,7 +47,8 @@ export async function withEarlier(result, query, reader) {
 }
 
 /**
- * compareValues gives each value of a stat the earlier one, which is null if its series had none or had ended.
+ * compareValues gives each value of a stat the earlier one, which is null if its series had none or had ended. A series
+ * that has ended since then is added without a value of its own, unless a limit may be why the result lacks it.
  * @param {Result} result
  * @param {Query} query
  * @param {{ read: Read }} reader
@@ -61,8 +62,24 @@ async function compareValues(result, query, { read }) {
     const earlier = { label: comparisonOf(query), value: null, ...sample };
     return { ...one, samples: [{ ...one.samples[0], earlier }] };
   });
-  return { series, sent, warnings };
+  const current = byIdentity(result.series);
+  const mayBeCut = result.incomplete || ownLimit.test(query.mode === "form" ? "" : query[query.mode]);
+  const ended = (mayBeCut ? [] : all).filter((one) => !current.has(identityOf(one))).flatMap((one) => {
+    const [sample, ...others] = one.samples ?? [];
+    if (others.length > 0 || sample.asOf !== undefined || sample.value === null) return [];
+    const earlier = { label: comparisonOf(query), ...sample };
+    return { ...one, name: nameOf(one), samples: [{ value: null, text: "no value", earlier }] };
+  });
+  return { series: [...series, ...ended].slice(0, Math.max(series.length, linesMax(query))), sent, warnings };
 }
+
+const ownLimit = /\b(topk|bottomk|limitk)\b|\blimit\s+\d/i;
+
+/**
+ * nameOf names an earlier series among the current ones, whose names omit other labels.
+ * @param {Series} series
+ */
+const nameOf = ({ hasLegend, name, fullName }) => (hasLegend ? name : fullName);
 
 /**
  * compareLines gives each series its earlier points, at the times that they are compared with. A series that has ended
@@ -72,25 +89,42 @@ async function compareValues(result, query, { read }) {
  * @param {{ read: Read, signal: AbortSignal }} reader
  */
 async function compareLines(result, query, reader) {
-  const { query: before, forward } = earlierOf(query);
+  const { query: before, forward, nearest } = earlierOf(query);
   const { kept, sent, warnings } = await readLines(result, before, reader);
   const [current, found] = [result.series, kept].map(byIdentity);
   const ended = kept.filter((one) => !current.has(identityOf(one)))
-    .map((one) => ({ ...one, name: one.hasLegend ? one.name : one.fullName, points: [], partial: [], undrawn: 0 }));
+    .map((one) => ({ ...one, name: nameOf(one), points: [], partial: [], undrawn: 0 }));
   const isPlaced = (/** @type {Series["points"][0]} */ [time]) => !Number.isNaN(forward(time));
   const series = [...result.series, ...ended].map((one) => {
     /** @type {Partial<Series>} */
     const { points = [], partial = [], omit = [] } = found.get(identityOf(one)) ?? {};
     return { ...one, earlier: {
       label: comparisonOf(query), partial: partial.map(forward), omit: omit.map(forward),
-      points: points.filter(isPlaced).map(([time, value]) => [forward(time), value]),
+      points: one.summable ? addedUp(points, (time) => forward(time) || nearest(time)) :
+        points.filter(isPlaced).map(([time, value]) => [forward(time), value]),
     } };
   });
   if (kept.every(({ points }) => points.every(([, value]) => value === null))) warnings.push("there are no values.");
   if (!kept.every(({ points }) => points.every(isPlaced))) {
-    warnings.push("the clocks changed, and the hour that only the earlier day has is omitted.");
+    const fate = kept.every(({ summable }) => summable) ? "added to the hour beside it" : "omitted";
+    warnings.push(`the clocks changed, and the hour that only the earlier day has is ${fate}.`);
   }
   return { series, sent, warnings };
+}
+
+/**
+ * addedUp moves totals to other times. Those that meet there are added, so that their sum stays.
+ * @param {Series["points"]} points
+ * @param {(time: number) => number} place
+ */
+function addedUp(points, place) {
+  /** @type {Map<number, number | null>} */
+  const sums = new Map();
+  for (const [time, value] of points) {
+    const sum = sums.get(place(time)) ?? null;
+    sums.set(place(time), value === null ? sum : (sum ?? 0) + value);
+  }
+  return [...sums];
 }
 
 /**

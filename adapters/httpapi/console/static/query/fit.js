@@ -118,14 +118,22 @@ async function oldestTimes(metric, limit, signal) {
  * @param {Query} chart
  * @param {AbortSignal} [signal]
  */
-export async function hasDates(chart, signal) {
+export const hasDates = async (chart, signal) => (await newestDates(chart, signal)).length > 0;
+
+/**
+ * newestDates returns the date of each metric's newest row, or nothing unless all metrics hold plain dates.
+ * @param {Query} chart
+ * @param {AbortSignal} [signal]
+ */
+export async function newestDates(chart, signal) {
   const isDate = (/** @type {number} */ time) => time % units.d === 0;
-  const metrics = await metricsIn(chart, signal);
-  for (const metric of metrics.slice(0, metricsMax)) {
-    if (!isDate(await newestTime(metric, signal))) return false;
-    if (!(await oldestTimes(metric, datesChecked, signal)).every(isDate)) return false;
+  const dates = [];
+  for (const metric of (await metricsIn(chart, signal)).slice(0, metricsMax)) {
+    const newest = await newestTime(metric, signal);
+    if (!isDate(newest) || !(await oldestTimes(metric, datesChecked, signal)).every(isDate)) return [];
+    dates.push(newest);
   }
-  return metrics.length > 0;
+  return dates;
 }
 
 /**

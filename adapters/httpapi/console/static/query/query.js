@@ -20,7 +20,7 @@ export { parseFilter } from "../promql/selector.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
-export const versionMax = 3; // of the dashboards whose settings this console knows
+export const versionMax = 4; // of the dashboards whose settings this console knows
 
 // The parameters that came with version 2 of dashboards, as application/dashboards lists them.
 const version2 = {
@@ -40,8 +40,11 @@ const chartDefaults = {
   view: "", min: "", max: "", style: "", stack: "", thresholds: "",
   text: "", empty: "", caption: "", shares: "", merge: "", // of imported panels
   ...version2.chart,
-  compare: "", // version 3
+  compare: "", // version 3, and "period" version 4
 };
+
+export const queryNames = [...Object.keys(queryDefaults), "filter"];
+export const chartNames = Object.keys(chartDefaults);
 
 function readPart(parameters) {
   const part = { ...queryDefaults, filters: parameters.getAll("filter").filter((f) => parseFilter(f) !== null) };
@@ -79,7 +82,7 @@ export function address(chart) {
 // versionOf returns the version of dashboards before which consoles would drop a setting of a saved chart, or 0.
 export function versionOf(search) {
   const chart = read(search);
-  if (chart.compare !== "") return 3;
+  if (chart.compare !== "") return chart.compare === "period" ? 4 : 3;
   const names = Object.keys({ ...version2.query, ...version2.chart });
   return queries(chart).some((query) => names.some((name) => query[name] !== "")) ? 2 : 0;
 }

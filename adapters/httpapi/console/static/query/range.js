@@ -1,11 +1,35 @@
 // The time range of a chart.
 
 import { now } from "../base/api.js";
-import { isPeriod } from "../base/calendartime.js";
+import { isPeriod, roundingOf } from "../base/calendartime.js";
 import { milliseconds, units } from "../base/format.js";
 import { isMoving, readMoment } from "../base/moments.js";
 
 export const spans = ["15m", "1h", "6h", "1d", "7d", "30d"];
+
+// calendarRanges are the presets that follow the calendar of the zone in use, by their names.
+export const calendarRanges = new Map([
+  ["today", { from: "today", to: "" }], ["yesterday", { from: "yesterday", to: "yesterday" }],
+  ...Object.entries({ week: "w", month: "M", year: "y" }).flatMap(([name, unit]) => [
+    [`this ${name}`, { from: `now/${unit}`, to: "" }],
+    [`last ${name}`, { from: `now-1${unit}/${unit}`, to: `now-1${unit}/${unit}` }],
+  ]),
+]);
+
+const synonyms = new Map([["now", ""], ["now/d", "today"], ["now-1d/d", "yesterday"]]);
+
+// calendarNameOf returns the name of the calendar preset that a time range is, if any.
+export function calendarNameOf(time) {
+  const [from, to] = [time.from, time.to].map((text) => synonyms.get(text) ?? text);
+  return [...calendarRanges].find(([, preset]) => preset.from === from && preset.to === to)?.[0];
+}
+
+// rangeNameOf names a time range that moves, as in "last 7d", and returns undefined for others.
+export function rangeNameOf(time) {
+  const start = time.from || `-${time.span}`;
+  const endsNow = start.startsWith("-") && isRelative(time) && time.to === "" && !isOpen(time);
+  return endsNow ? `last ${start.slice(1)}` : calendarNameOf(time);
+}
 
 // range returns the time range in milliseconds since 1970. Without a fixed one it ends now. The span "all" has the
 // extent of the samples, once measureExtent has found it.
@@ -28,9 +52,15 @@ export const isRelative = (query) => query.relative ?? (moves({ from: query.from
 
 export const iso = (ms) => new Date(ms).toISOString().replace(".000Z", "Z");
 
-// resolved returns a query with the ends that its time range has at one moment, and with that moment.
-export const resolved = (query, { from, to }) =>
-  ({ ...query, from: iso(from), to: iso(to), relative: isRelative(query), resolvedAt: Math.floor(now()) });
+// resolved returns a query with the ends that its time range has at one moment, and with that moment. It remembers how
+// the start was written, on which the period before depends.
+export const resolved = (query, { from, to }) => ({
+  ...query, from: iso(from), to: iso(to), resolvedAt: Math.floor(now()),
+  relative: isRelative(query), rounding: roundingOfStart(query),
+});
+
+// roundingOfStart returns the length of the period at whose start a query begins, as with now/w.
+export const roundingOfStart = (query) => query.rounding ?? roundingOf(query.from);
 
 // elapsedEnd returns the end of the time range, or now if it has begun and not ended.
 export function elapsedEnd(query) {

@@ -23,6 +23,9 @@ const reducers = new Map([
   ["max", { label: "maximum", reduce: overNumbers((values) => Math.max(...values)) }],
 ]);
 
+/** @param {string} name */
+export const isReducer = (name) => reducers.has(name);
+
 /**
  * reducerOf returns undefined for a query that draws lines, or is evaluated only at the end of its range.
  * @param {Query} query

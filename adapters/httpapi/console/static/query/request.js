@@ -1,9 +1,9 @@
 // What the requests of all sources share: their limits, times and filters.
 
-import { partialWindows, windowAt } from "../base/calendar.js";
+import { partialWindows } from "../base/calendar.js";
 import { parseFilter } from "../promql/selector.js";
-import { coversRange, followsWindows, hasWindows, languageOf } from "./languages.js";
-import { elapsedEnd, iso, isRelative, range } from "./range.js";
+import { coversRange, hasWindows, languageOf } from "./languages.js";
+import { elapsedEnd, iso, range } from "./range.js";
 import { windowOf } from "./windows.js";
 
 export const allLines = 10_000; // the most that a node returns
@@ -12,17 +12,10 @@ export const allLines = 10_000; // the most that a node returns
 export const linesMax = (query) =>
   Number(query.top) || (query.top === "all" || query.view ? allLines : languageOf(query).usualLines);
 
-// chartRange returns the time range that the chart of a query reads. A relative start such as -7d would cut the first
-// window at an arbitrary time, so it moves to that window's start.
-export function chartRange(query) {
-  const { from, to } = range(query);
-  return { from: isRelative(query) && followsWindows(query) ? windowAt(from, windowOf(query)).start : from, to };
-}
-
 // partialTimes returns the starts of the windows that the chart of a query covers only in part.
 export function partialTimes(query) {
   if (!hasWindows(query)) return [];
-  return partialWindows({ from: chartRange(query).from, to: elapsedEnd(query) }, windowOf(query));
+  return partialWindows({ from: range(query).from, to: elapsedEnd(query) }, windowOf(query));
 }
 
 // isoEnd writes the end of a range. Samples have microseconds, so a day does not end with 23:59:59.999.

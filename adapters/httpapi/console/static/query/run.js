@@ -4,6 +4,7 @@ import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
 import { warningsOf } from "./caveats.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
+import { untilLastDay } from "./dates.js";
 import { withEarlier } from "./earlier.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
 import { fetchHostNames } from "./hostnames.js";
@@ -30,14 +31,14 @@ import { addsOverTime, sourceOf } from "./sources/source.js";
 export async function runQueries(chart, signal) {
   const all = inCommonWindows(await prepare(chart, signal));
   const ends = range(chart);
-  const results = await Promise.all(all.map((query) => run(resolved(query, ends), linesOf, signal)));
+  const results = await runAll(all, ends, linesOf, signal);
   const briefs = briefNames(all.map(shortly));
   const lines = results.flatMap(({ series }, i) =>
     (all.length === 1 ? series : series.map((one) => ofSeveral(one, all[i], i, briefs[i]))));
   const incomplete = results.some((result) => result.incomplete && !result.hasOthers);
   const data = { ...align(distinct(distinct(lines), "fullName")), unit: results[0]?.unit, incomplete };
   const rows = lines.some(({ earlier }) => earlier) ? null : sqlRowsOf(all, results);
-  const span = rows === null || all[0].sql.includes("$from") ? ends : spanOf(data, chart);
+  const span = rows === null || all[0].sql.includes("$from") ? withRoomForEarlier(ends, lines) : spanOf(data, chart);
   return { all, results, data, rows, span };
 }
 
@@ -68,7 +69,7 @@ function inCommonWindows(all) {
 export async function runInstant(chart, signal) {
   const all = await prepare(chart, signal);
   const ends = range(chart);
-  const results = await Promise.all(all.map((query) => run(resolved(query, ends), instantOf, signal)));
+  const results = await runAll(all, ends, instantOf, signal);
   const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit, decimals }) => {
     const withName = metric === undefined ? labels : { __name__: metric, ...labels };
     return samples.map((sample) => ({ labels: withName, name, ...sample, unit, decimals, query: i }));
@@ -84,6 +85,10 @@ export async function runInstant(chart, signal) {
 function sqlRowsOf(all, results) {
   if (all.length !== 1 || results[0].failure !== undefined) return null;
   return sourceOf(all[0]).rows?.(results[0].response) ?? null;
+}
+
+function runAll(all, ends, convert, signal) {
+  return Promise.all(all.map(async (query) => run(await untilLastDay(resolved(query, ends), signal), convert, signal)));
 }
 
 // run sends the requests of a prepared query. It returns them, the response or failure, the series that convert finds
@@ -116,7 +121,7 @@ async function run(query, convert, signal) {
     const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission,
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission, query.remark,
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
@@ -138,6 +143,18 @@ async function readAll(query, convert, signal) {
   const { response } = await source.fetch(sent, query, signal);
   const { all } = convert(response, query, query.analysis, sent);
   return { all, sent, warnings: warningsOf(response, query) };
+}
+
+// withRoomForEarlier extends a range to the earlier values that lie outside it, such as October 31 after November 30.
+function withRoomForEarlier(ends, lines) {
+  const span = { ...ends };
+  for (const { earlier, width } of lines.filter((line) => line.earlier && line.width)) {
+    for (const [time] of earlier.points.filter(([, value]) => value !== null)) {
+      if (time + width <= ends.from) span.from = Math.min(span.from, time);
+      if (time > ends.to) span.to = Math.max(span.to, time + width);
+    }
+  }
+  return span;
 }
 
 // spanOf returns the time range of the lines, for a statement that chose its own.

@@ -4,6 +4,9 @@
 import { isTotal } from "./functions.js";
 import { metricsOf } from "./languages.js";
 import { looks } from "./look.js";
+import { hasInput, together } from "./query.js";
+import { asForm } from "./spacing.js";
+import { translatedView, translation } from "./translate.js";
 
 /** @type {(names: string[]) => Record<string, string>} */
 const cleared = (names) => Object.fromEntries(names.map((name) => [name, ""]));
@@ -33,4 +36,25 @@ export function endedOfChart(before, after) {
   const [old, current] = [before, after].map((all) => all.flatMap(metricsOf));
   if (old.length === 0 || current.some((metric) => old.includes(metric))) return {};
   return after.every(isTotal) ? noChartSettings : { ...noChartSettings, ...looks.lines };
+}
+
+/**
+ * inMode returns the chart with its query i in another language, which starts from the form's query unless that editor
+ * has the user's own text.
+ * @param {Query[]} all
+ * @param {number} i
+ * @param {Query["mode"]} mode
+ * @returns {Query}
+ */
+export function inMode(all, i, mode) {
+  const query = all[i];
+  /** @type {Query} */
+  const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
+  const next = { ...before, mode };
+  const translates = !hasInput(next) && query.metric !== "";
+  const origin = translates ? asForm(next) : next;
+  const text = translates ? { [mode]: translation(query, mode) } : {};
+  const switched = { ...next, ...endedOfQuery(before, origin), ...text };
+  const having = (/** @type {Query} */ one) => all.map((other, j) => (j === i ? one : other));
+  return { ...together(having(switched)), ...endedOfChart(having(before), having(origin)) };
 }

@@ -28,6 +28,15 @@ export function parseThresholds(text = "") {
   return { base: levels.includes(parts[0]) ? parts[0] : "none", steps: ascending(steps) };
 }
 
+/**
+ * areThresholds reports whether parseThresholds reads all parts of a text.
+ * @param {string} text
+ */
+export function areThresholds(text) {
+  const parts = text.split(",");
+  return parseThresholds(text).steps.length === parts.length - Number(levels.includes(parts[0].trim()));
+}
+
 /** @param {Step[]} steps */
 const ascending = (steps) => [...steps].sort((a, b) => a.from - b.from);
 

@@ -3,15 +3,17 @@
 import { now } from "../base/api.js";
 import { milliseconds, moment } from "../base/format.js";
 import { isMoving, readMoment, writeMoment } from "../base/moments.js";
+import { canCompare, comparisons } from "../query/comparison.js";
 import { hasWindows } from "../query/languages.js";
 import { lookOf, looks } from "../query/look.js";
 import { calendar, fixed, iso, moves, queries, range, spans, windowOf, windows } from "../query/query.js";
-import { isOpen } from "../query/range.js";
+import { calendarNameOf, calendarRanges, isOpen } from "../query/range.js";
 import { el, options } from "./dom.js";
 
 // timeRange returns the presets and the fields From, To and Refresh for a chart's { span, from, to, refresh }. Each
-// change calls go with the next chart. extra are fields to put before Refresh, and more are further presets.
-export function timeRange(chart, go, extra = [], more = ["all"]) {
+// change calls go with the next chart. comparison follows the presets, extra are fields to put before Refresh, and more
+// are further spans.
+export function timeRange(chart, go, { comparison = null, extra = [], more = ["all"] } = {}) {
   const isPreset = chart.from === "" && chart.to === "";
   const presets = [...new Set([...spans, chart.span])].filter((span) => span !== "all")
     .sort((a, b) => milliseconds(a) - milliseconds(b)).concat(more);
@@ -30,8 +32,25 @@ export function timeRange(chart, go, extra = [], more = ["all"]) {
   return el("div", { class: "times" },
     el("div", { class: "tabs", role: "group", "aria-label": "Time range" },
       shift("‹", "Earlier", -1), presets.map(preset), shift("›", "Later", 1)),
+    el("div", { class: "periods" }, calendarSelect(chart, go), comparison),
     end(chart, "from", "From", go), end(chart, "to", "To", go), extra,
     canRefresh(chart) && select(chart, "refresh", "Refresh", refreshChoices(chart), go));
+}
+
+function calendarSelect(chart, go) {
+  const onchange = ({ target }) => go({ ...chart, ...calendarRanges.get(target.value) });
+  const name = calendarNameOf(chart);
+  return el("select", { name: "period", "aria-label": "Calendar period", class: name && "chosen", onchange },
+    el("option", { value: "", hidden: true }, "Calendar"), options([...calendarRanges.keys()], name));
+}
+
+// comparisonSelect chooses the parameter compare. first are the choices before the periods.
+export function comparisonSelect(value, choose, first = [["", value === "" ? "Compare" : "No comparison"]]) {
+  const periods = [...comparisons].map(([key, label]) => [key, `Compare with ${label}`]);
+  return el("select", {
+    name: "compare", "aria-label": "Compare with", class: comparisons.has(value) && "chosen",
+    onchange: ({ target }) => choose(target.value),
+  }, options([...first, ...periods], value));
 }
 
 // refreshChoices includes the interval of a link or a saved panel.
@@ -50,10 +69,13 @@ export function times(chart, go) {
   const widths = new Set([...windows, ...(queries(chart).some(hasWindows) ? Object.keys(calendar) : [])]);
   const onchange = ({ target }) => go({ ...chart, ...looks[target.value] });
   const look = el("select", { name: "look", onchange }, options(Object.keys(looks), lookOf(chart)));
-  return timeRange(chart, go, [
-    select(chart, "window", "Window", [["auto", automaticWindow(chart)], ...widths], go),
-    chart.view === "" && el("label", {}, "Style", look),
-  ]);
+  return timeRange(chart, go, {
+    comparison: canCompare(chart) && comparisonSelect(chart.compare, (compare) => go({ ...chart, compare })),
+    extra: [
+      select(chart, "window", "Window", [["auto", automaticWindow(chart)], ...widths], go),
+      chart.view === "" && el("label", {}, "Style", look),
+    ],
+  });
 }
 
 // automaticWindow returns the label of the choice "auto".

@@ -10,7 +10,7 @@ import { keyOf } from "../lines.js";
 import { named } from "../naming.js";
 import { countSeries } from "../omitted.js";
 import { iso, range } from "../range.js";
-import { chartRange, filterParameters, isoEnd, linesMax, partialTimes } from "../request.js";
+import { filterParameters, isoEnd, linesMax, partialTimes } from "../request.js";
 import { hasTranslation } from "../translate.js";
 import { widthOf, windowOf, zoneOf } from "../windows.js";
 
@@ -50,7 +50,7 @@ export const aggregate = {
   async total(query, { received }, signal) {
     if (query.by === "" || received !== linesMax(query)) return received;
     if (isTimeWeighted(query)) return NaN; // also has groups without samples in the range
-    const { from, to } = query.view === "" ? chartRange(query) : range(query);
+    const { from, to } = range(query);
     const labels = groupLabels(query).map(quoteLabel).join(",");
     return countSeries(`sum by (${labels}) (count_over_time(${selectorOf(query)}[${to - from + 1}ms]))`, to, signal);
   },
@@ -77,7 +77,7 @@ function rangeRequest(query) {
  * @param {"top" | "bottom"} end
  */
 function windowsRequest(query, end) {
-  const { from, to } = chartRange(query);
+  const { from, to } = range(query);
   const window = windowOf(query);
   return { path: url("/aggregate", [
     ...selection(query, [...new Set([query.agg, "count"])].join(","), end), // count shows which windows lack series

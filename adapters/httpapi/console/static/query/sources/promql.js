@@ -4,7 +4,7 @@
 import { request, url } from "../../base/api.js";
 import { runsMax, runsOf, windowAt, windowsMax } from "../../base/calendar.js";
 import { counted } from "../../base/format.js";
-import { asBars, firstBarOf, lastBarOf } from "../bars.js";
+import { asBars, firstBarOf, lastBarOf, leadOf } from "../bars.js";
 import { formCaveats, translationCaveats } from "../caveats.js";
 import { isAcrossSeries } from "../functions.js";
 import { followsWindows } from "../languages.js";
@@ -14,7 +14,7 @@ import { countSeries, isTruncation } from "../omitted.js";
 import { comparesSamples, growsWithWindow } from "../queryanalysis.js";
 import { iso, range } from "../range.js";
 import { reducerOf } from "../reduce.js";
-import { allLines, chartRange, endOf, linesMax, partialTimes } from "../request.js";
+import { allLines, endOf, linesMax, partialTimes } from "../request.js";
 import { averagesEvents, promqlOf } from "../translate.js";
 import { calendar, fillVariables, widthOf, windowOf } from "../windows.js";
 
@@ -145,7 +145,7 @@ function windowRequests(query) {
   const { interval, regular } = query.spacing;
   const isSampled = isAcrossSeries(query) && regular && !averagesEvents(query);
   const least = isSampled ? Math.ceil(1.5 * interval) : 0; // to have a sample of each series
-  const runs = runsOf({ from: chartRange(query).from, to: endOf(query) }, windowOf(query));
+  const runs = runsOf({ from: range(query).from, to: endOf(query) }, windowOf(query));
   return runs.map(({ start, count, width: step, covered, offset }) => {
     const expr = expand(query, { step, covered: Math.min(step, Math.max(covered, least)) });
     const times = { start: start + offset, end: start + offset + (count - 1) * step, step };
@@ -168,14 +168,16 @@ const closingStep = (time, step) => ((time + 1) % step === 0 ? time + 1 : time);
  */
 function stepRequests(query, analysis) {
   const step = widthOf(windowOf(query));
-  const end = hasBars(query) ? closingStep(endOf(query), step) : endOf(query);
-  const at = (/** @type {string} */ expr, /** @type {number} */ time) =>
-    rangeRequest(query, expr, { start: time, end: time, step });
+  const lead = leadOf(query, analysis);
+  const end = hasBars(query) && lead === 0 ? closingStep(endOf(query), step) : endOf(query) + lead;
+  /** @type {(expr: string, time: number, last?: number) => Request} */
+  const at = (expr, time, last = time) =>
+    ({ ...rangeRequest(query, expr, { start: time - lead, end: last - lead, step }), offset: -lead });
   const first = firstBarOf(query, end, analysis);
   const steps = first === undefined ? [] : [at(first.expr, first.time)];
   if (first?.time === end) return steps;
   const start = first === undefined ? Math.floor(range(query).from / step) * step : first.time + step;
-  if (start <= end) steps.push(rangeRequest(query, expand(query), { start, end, step }));
+  if (start <= end) steps.push(at(expand(query), start, end));
   if (end % step === 0 || analysis?.usesStartOrEnd) return steps; // a second request has another start and end
   // A whole step would overlap the one before, and count its samples twice.
   const lastStep = promql.addsOverTime(query, analysis) && !reducerOf(query) ? end % step : step;
@@ -190,7 +192,7 @@ function stepRequests(query, analysis) {
 async function send({ path, offset }, signal) {
   /** @type {Response} */
   const response = await request(path, { signal });
-  if (offset === undefined) return response;
+  if (!offset) return response;
   for (const { values = [] } of response.data.result) {
     for (const point of values) point[0] -= offset / 1000;
   }
