@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestDashboardCommands follows docs/grafana.md.
@@ -64,4 +65,45 @@ func TestDashboardCommands(t *testing.T) {
 	f(0, "promql=a+%2B+b", "export", name)
 	write("readable.json", strings.Replace(readable, `"parameters"`, `"questions": "metric=a", "parameters"`, 1))
 	f(1, "charts[0].parameters", "import", "readable.json", "--replace")
+
+	// The console writes parameters in another order than an import.
+	write("own.json", `{"name":"Own","charts":[{"title":"A","questions":"view=stat&metric=a"}]}`)
+	f(0, "1 of 1 panel", "import", "own.json")
+	f(2, "--dir", "export", "Own", "Copy")
+	f(0, "web-überblick.json", "export", "--readable", "--dir", "all")
+	f(0, `Imported "Copy"`, "import", "all/own.json", "all/copy.json", "all/web-überblick.json")
+	write("own.json", `{"name":"Own","charts":[{"title":"A","parameters":{"metric":"a","span":"1mo"}}]}`)
+	f(1, "--replace", "import", "own.json")
+	f(0, `note on "A": the span "1mo" cannot be read`, "import", "own.json", "--replace")
+}
+
+func TestDemoDashboard(t *testing.T) {
+	t.Parallel()
+	tier.Slow(t)
+	const writer = "a-token-that-only-writes"
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	if err := os.WriteFile(tokens, []byte("agent write "+writer+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := start(t, t.TempDir(), "BIND_ADDR=127.0.0.1", "AUTH_TOKEN="+node.Token, "TOKENS_FILE="+tokens)
+	f := func(token, line, input, want string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), nodetest.Binary(), strings.Fields(line)...)
+		cmd.Env = []string{"RAFTMETRICS_SERVER=" + p.URL, "AUTH_TOKEN=" + token}
+		cmd.Stdin = strings.NewReader(input)
+		out, err := cmd.CombinedOutput()
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("%s: %v\n%s\nwant %q", line, err, out, want)
+		}
+		return string(out)
+	}
+	f(writer, "demo", "", "/ui/#/explore?")
+	f(node.Token, "demo", "", p.URL+"/ui/#/dashboards?name=Demo")
+	exported := f(node.Token, "dashboards export Demo --readable", "", "Requests")
+	f(node.Token, "dashboards import -", exported, "9 of 9 panels\n  http") // without notes
+	f(node.Token, "demo --remove", "", `So is the dashboard "Demo"`)
+	f(node.Token, "dashboards import -", strings.Replace(exported, "Requests", "Mine", 1), "Imported")
+	f(node.Token, "demo", "", "stays as it is")
+	f(node.Token, "demo --remove", "", "stays")
+	f(node.Token, "dashboards export Demo", "", "Mine")
 }

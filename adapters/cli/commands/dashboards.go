@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
-	"github.com/raftmetrics/raftmetrics/adapters/format/chartparams"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -35,12 +33,8 @@ type importedDashboard struct {
 }
 
 func (c *factory) dashboards() *cobra.Command {
-	names := c.completeFromServer(func(ctx context.Context, s *session, _ string) (names []string, err error) {
-		response, err := fetchJSON[dashboardsResponse](ctx, s, client.Request{Path: "/dashboards"})
-		for _, d := range response.Dashboards {
-			names = append(names, d.Name)
-		}
-		return names, err
+	names := c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {
+		return s.dashboardNames(ctx)
 	})
 	add := c.clientCommand(&cobra.Command{
 		Use: "import FILE [FILE...]", Short: "import dashboards from Grafana's JSON, or from an export",
@@ -53,9 +47,11 @@ func (c *factory) dashboards() *cobra.Command {
 		Use: "ls", Aliases: []string{"list"}, Short: "list the saved dashboards",
 	}, runListDashboards)
 	export := c.clientCommand(&cobra.Command{
-		Use: "export NAME", Short: "print a dashboard as JSON that import reads, but Grafana does not",
+		Use: "export [NAME...]", Short: "print a dashboard as JSON that import reads, but Grafana does not",
+		Long:              "With --dir, it writes a file for each of the named dashboards, or for all of them.",
 		ValidArgsFunction: names,
-	}, runExportDashboard)
+	}, runExportDashboards)
+	export.Flags().String("dir", "", "the `directory` for the files, which replace those of the same names")
 	export.Flags().Bool("readable", false, "write each panel's queries and settings as fields, to edit and review them")
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "remove a dashboard", ValidArgsFunction: names,
@@ -68,6 +64,18 @@ func (c *factory) dashboards() *cobra.Command {
 }
 
 func dashboardPath(name string) string { return "/dashboards/" + url.PathEscape(name) }
+
+func (s *session) dashboardLink(name string) string {
+	return s.URL() + "/ui/#/dashboards?name=" + url.QueryEscape(name)
+}
+
+func (s *session) dashboardNames(ctx context.Context) (names []string, err error) {
+	response, err := fetchJSON[dashboardsResponse](ctx, s, client.Request{Path: "/dashboards"})
+	for _, d := range response.Dashboards {
+		names = append(names, d.Name)
+	}
+	return names, err
+}
 
 // runImportDashboards continues after a file that fails.
 func runImportDashboards(ctx context.Context, s *session) error {
@@ -147,7 +155,7 @@ func (s *session) printImportedDashboard(d importedDashboard) error {
 			lines = append(lines, fmt.Sprintf("  note on %q: %s", r.Panel, show.Plain(r.Reason)))
 		}
 	}
-	return s.outf("%s\n  %s/ui/#/dashboards?name=%s", strings.Join(lines, "\n"), s.URL(), url.QueryEscape(d.Name))
+	return s.outf("%s\n  %s", strings.Join(lines, "\n"), s.dashboardLink(d.Name))
 }
 
 func runListDashboards(ctx context.Context, s *session) error {
@@ -159,34 +167,6 @@ func runListDashboards(ctx context.Context, s *session) error {
 		return t
 	})
 	return err
-}
-
-// runExportDashboard prints the same text for the same content, so that it can be kept in version control.
-func runExportDashboard(ctx context.Context, s *session) error {
-	dashboard, err := fetchJSON[map[string]any](ctx, s, client.Request{Path: dashboardPath(s.args[0])})
-	if err != nil {
-		return err
-	}
-	readable, _ := s.cmd.Flags().GetBool("readable") // the command has this flag
-	delete(dashboard, "revision")
-	charts, _ := dashboard["charts"].([]any)
-	for _, chart := range charts {
-		fields, _ := chart.(map[string]any)
-		query, _ := fields["questions"].(string)
-		if query == "" { // a placeholder for older releases
-			return errors.New("the server's release cannot read this dashboard; export it from a newer node")
-		}
-		delete(fields, "version") // the dashboard has it, too
-		if parameters, ok := chartparams.Decode(query); ok && readable {
-			fields["parameters"] = parameters
-			delete(fields, "questions")
-		}
-	}
-	out := s.rawOutput()
-	encoder := json.NewEncoder(out)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	return errors.Join(encoder.Encode(dashboard), out.Close())
 }
 
 func runRemoveDashboard(ctx context.Context, s *session) error {

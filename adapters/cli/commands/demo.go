@@ -32,10 +32,11 @@ func (c *factory) demo() *cobra.Command {
 		Use: "demo", Short: "load real sample data into the running server and suggest queries",
 		Long: "The data is two weeks of metrics from seven cloud servers (from the Numenta Anomaly Benchmark), " +
 			"shifted to end now.\n" +
-			"The metric names begin with demo_. Running the command again replaces them.",
+			"The metric names begin with demo_. Running the command again replaces them.\n" +
+			"With the scope admin, it also installs the dashboard Demo, unless another one has that name.",
 	}
 	cmd.Flags().BoolVar(&o.live, "live", false, "then write a sample for each server every second, until Ctrl-C")
-	cmd.Flags().BoolVar(&o.remove, "remove", false, "delete the demo data")
+	cmd.Flags().BoolVar(&o.remove, "remove", false, "delete the demo data, and its dashboard unless that was edited")
 	return c.clientCommand(cmd, o.run)
 }
 
@@ -44,13 +45,13 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	if err := s.removeDemo(ctx, series); err != nil {
-		return err
-	}
 	if o.remove {
-		return s.outf("The demo data is deleted.")
+		if err := s.removeDemo(ctx, series); err != nil {
+			return err
+		}
+		return cmp.Or(s.outf("The demo data is deleted."), s.removeDemoDashboard(ctx))
 	}
-	now, err := s.Now(ctx)
+	now, err := s.prepareDemo(ctx, series)
 	if err != nil {
 		return err
 	}
@@ -76,10 +77,10 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
   Which server works hardest?     %[3]s query demo_cpu_utilization --by instance --since 7d%[5]s
   How bad are the worst moments?  %[3]s query demo_cpu_utilization --agg p99,p50,max --by service --since 7d%[5]s
 
-  In the browser                  %[4]s/ui/#/explore?metric=demo_request_count&span=7d
+  In the browser                  %[4]s
   New samples every second        %[3]s demo --live%[5]s
   Delete the data                 %[3]s demo --remove%[5]s
-`, stored, len(series), cli.Name(), s.URL(), server); err != nil {
+`, stored, len(series), cli.Name(), s.installDemoDashboard(ctx), server); err != nil {
 		return err
 	}
 	if !o.live {
@@ -88,12 +89,32 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	return s.liveDemo(ctx, series)
 }
 
-// removeDemo deletes the demo metrics that exist.
+// prepareDemo deletes the samples of an earlier run, and returns the time at which the new ones end.
+func (s *session) prepareDemo(ctx context.Context, series []demodata.Series) (time.Time, error) {
+	names, err := s.metricNames(ctx)
+	if hasCode(err, "missing_scope") {
+		s.notef("This token cannot read, so the samples of an earlier run would stay and count twice.")
+		return time.Now(), nil
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	if err := s.deleteDemoMetrics(ctx, names, series); err != nil {
+		return time.Time{}, err
+	}
+	return s.Now(ctx)
+}
+
 func (s *session) removeDemo(ctx context.Context, series []demodata.Series) error {
 	names, err := s.metricNames(ctx)
 	if err != nil {
 		return err
 	}
+	return s.deleteDemoMetrics(ctx, names, series)
+}
+
+// deleteDemoMetrics deletes those of the named metrics that belong to the demo.
+func (s *session) deleteDemoMetrics(ctx context.Context, names []string, series []demodata.Series) error {
 	for _, name := range names {
 		if !slices.ContainsFunc(series, func(one demodata.Series) bool { return one.Metric == name }) {
 			continue

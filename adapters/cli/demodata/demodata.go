@@ -14,6 +14,14 @@ import (
 //go:embed *.csv
 var files embed.FS
 
+// DashboardName is the name in Dashboard.
+const DashboardName = "Demo"
+
+// Dashboard shows the series. It is a readable export.
+//
+//go:embed dashboard.json
+var Dashboard string
+
 // Series is one metric of one server.
 type Series struct {
 	Metric   string // begins with "demo_"
