@@ -49,7 +49,7 @@ func (m *member) buildRequests(placement shard.Map) {
 	plan := n.config.Memory
 	memory := query.NewResultMemory(plan.Queries.Limit, n.lender.Account(plan.Queries.Share))
 	m.local = &node.Local{ // see completeLocalNode
-		Querier: query.NewLocal(m.replication, m.storage.shards, memory),
+		Querier: query.NewLocal(placement, m.replication, m.storage.shards, memory),
 		Scanner: query.NewScanner(n.parquet, memory, n.clock),
 	}
 	m.members = route.Peers{Self: n.self().ID(), Own: m.local, Others: m.peers}

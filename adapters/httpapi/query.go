@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) beginRead(
 	x.Header()[headerLevel] = []string{levelOf(need)}
 	x.Query = describeQuery(x, r)
 	ctx, done := s.ports.Running.Watch(r.Context(), admission.Shorter(timeout, s.config.QueryTimeout), x.Query)
-	return ctx, func(err error) error { return done(x.SamplesRead, err) }, nil
+	return confirmed.Begin(ctx), func(err error) error { return done(x.SamplesRead, err) }, nil
 }
 
 // timedParams is like params.Parse for requests with time parameters.

@@ -124,7 +124,7 @@ func TestFlushCatchesUpFirst(t *testing.T) {
 		flusher.EXPECT().Flush(gomock.Any()).Return(failure),
 	)
 	local := &node.Local{
-		Querier:    query.NewLocal(replication, nil, query.NewResultMemory(1<<20, nil)),
+		Querier:    query.NewLocal(shard.Map{}, replication, nil, query.NewResultMemory(1<<20, nil)),
 		Maintainer: flusher,
 	}
 	if err := local.Flush(t.Context()); !errors.Is(err, failure) {
@@ -162,7 +162,7 @@ func TestFlushSucceedsOnlyAfterErasure(t *testing.T) {
 		replication.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
 		flusher.EXPECT().Flush(gomock.Any()).Times(flushes)
 		local := &node.Local{
-			Querier:    query.NewLocal(replication, nil, query.NewResultMemory(1<<20, nil)),
+			Querier:    query.NewLocal(shard.Map{}, replication, nil, query.NewResultMemory(1<<20, nil)),
 			Maintainer: flusher, Erasure: &e,
 		}
 		code := ""

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
@@ -22,6 +23,7 @@ const ComputingMax = 16
 
 // Local reads the replicas on this node. It is safe for concurrent use and owns no goroutine.
 type Local struct {
+	placement shard.Map
 	replicas  outbound.Replication
 	store     outbound.ShardReader
 	pool      *ResultMemory
@@ -29,8 +31,10 @@ type Local struct {
 }
 
 // NewLocal returns a reader of this node's replicas. Tables for other nodes take memory of pool.
-func NewLocal(replicas outbound.Replication, store outbound.ShardReader, pool *ResultMemory) *Local {
-	return &Local{replicas: replicas, store: store, pool: pool, computing: newSlots(ComputingMax)}
+func NewLocal(
+	placement shard.Map, replicas outbound.Replication, store outbound.ShardReader, pool *ResultMemory,
+) *Local {
+	return &Local{placement: placement, replicas: replicas, store: store, pool: pool, computing: newSlots(ComputingMax)}
 }
 
 // Read implements outbound.Reader for shards. In addition to its errors and those of storage it returns Timeout
@@ -98,7 +102,7 @@ func (l *Local) await(ctx context.Context, read consistency.Read) error {
 		return err
 	}
 	if read.Requirement.Level() == consistency.Linearizable {
-		if err := l.replicas.Fence(ctx, read.Shards); err != nil {
+		if err := confirmed.Fence(ctx, l.replicas, l.placement, read.Shards); err != nil {
 			return classify(ctx, fmt.Errorf("wait for acknowledged writes: %w", err))
 		}
 	}

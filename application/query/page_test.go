@@ -58,7 +58,8 @@ func newPagedStore(tb testing.TB, memoryBytes int64) *pagedStore {
 	replicas := hosting(ctrl, placement)
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
 	pool := query.NewResultMemory(memoryBytes, nil)
-	s.Service = query.New(placement, query.NewLocal(replicas, s.countedStore, pool), pool, cluster.LeadSteps.Level())
+	local := query.NewLocal(placement, replicas, s.countedStore, pool)
+	s.Service = query.New(placement, local, pool, cluster.LeadSteps.Level())
 	return s
 }
 

@@ -74,7 +74,7 @@ func newRig(t *testing.T) rig {
 		upgraded: new(true),
 	}
 	pool := query.NewResultMemory(poolBytes, nil)
-	r.local = query.NewLocal(r.replicas, r.store, pool)
+	r.local = query.NewLocal(placement, r.replicas, r.store, pool)
 	r.Service = query.New(placement, r.local, pool, states.Gate(cluster.LeadSteps, func() bool { return *r.upgraded }))
 	return r
 }

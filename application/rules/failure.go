@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
@@ -74,8 +75,9 @@ func (v *evaluation) attributeErrors(ctx context.Context) (retry error) {
 		return nil
 	}
 	reportProgress(ctx)
-	// Queries also time out when the cluster hangs. The rules may have used up the time of this step.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeMax)
+	// Queries also time out when the cluster hangs. The rules may have used up the time of this step, and their
+	// confirmations may be from before the hang.
+	ctx, cancel := context.WithTimeout(confirmed.Begin(context.WithoutCancel(ctx)), probeMax)
 	defer cancel()
 	if _, err := v.lastEvaluation(ctx, v.plan.group.Key(), v.after.last); err != nil {
 		clear(v.failedAt)

@@ -18,6 +18,8 @@ type plan struct {
 	// looksBack marks the recording rules that may read their own output or that of later rules, that is, results of
 	// the previous evaluation.
 	looksBack []bool
+	// reads has the metrics that each rule is known to read.
+	reads [][]string
 }
 
 func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
@@ -26,6 +28,7 @@ func newPlan(g rule.Group, engine outbound.RuleEngine) *plan {
 	for i := range g.Rules {
 		r := &g.Rules[i]
 		reads, known := readsOf(engine, r)
+		p.reads = append(p.reads, reads)
 		if len(written) > 0 &&
 			(!known || slices.ContainsFunc(reads, func(name string) bool { return slices.Contains(written, name) })) {
 			p.stages, written = append(p.stages, i), nil

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/write"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -140,6 +141,7 @@ func (v *evaluation) store(ctx context.Context) error {
 			Observations: v.batch[:n], Rule: write.KeepValues, Special: special, Rejections: &rejections,
 			UseReserve: v.plan.group.MonitorsCluster(),
 		})
+		confirmed.Forget(ctx) // The next stage reads these results.
 		if special && isFormatLevel(err) {
 			v.dropSpecial(err)
 			continue

@@ -70,6 +70,7 @@ const (
 	Min
 	Max
 	Count
+	Middles // no aggregation: each group is a series, with the Middle of its single range
 	aggregationsEnd
 )
 
@@ -155,6 +156,8 @@ func (p *Part) check(step int64, steps int) (span calendar.TimeRange, err error)
 	case p.Function < Newest || p.Function >= functionsEnd:
 		return span, errUnknown
 	case p.Aggregation < Sum || p.Aggregation >= aggregationsEnd:
+		return span, errUnknown
+	case p.Aggregation == Middles && (steps > 1 || !p.Function.HasMiddle() || !p.Without || len(p.Tags) > 0):
 		return span, errUnknown
 	case p.Function == QuantileOverTime && !(p.Parameter >= 0 && p.Parameter <= 1):
 		return span, fault.Field("quantile", "is out of range", "a number from 0 to 1")

@@ -58,6 +58,9 @@ type ShardStatus struct {
 	// SharesHistory is true while what this replica has applied is known to be in the present leader's log: it has
 	// applied an entry of that leader's term, and the leader has confirmed its commit index. Other nodes do not get it.
 	SharesHistory bool
+	// Incarnation changes whenever the replica is started or installs a snapshot, and is never 0. Other nodes do not
+	// get it.
+	Incarnation uint64
 	// LeaderReplica is the Raft id of the leader, which may be this replica. 0 if no leader is known.
 	LeaderReplica uint64
 	Term          uint64

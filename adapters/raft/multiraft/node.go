@@ -31,6 +31,8 @@ type Node struct {
 
 	fail context.CancelCauseFunc // ends the run with an error
 
+	incarnations atomic.Uint64 // the last one of any replica
+
 	tickets  atomic.Uint64
 	stopping atomic.Bool
 	inFlight atomic.Int64  // proposals without a result yet

@@ -196,6 +196,20 @@ func TestNodeRecoversFromLog(t *testing.T) {
 	rig.close(t)
 }
 
+func TestRestartedReplicaIsAnotherIncarnation(t *testing.T) {
+	rig, cfg := newRig(1)
+	rig.run(t, cfg)
+	before, _ := rig.node.Shard(0)
+	rig.node.Remove(GroupOf(0))
+	if err := rig.node.Add(cfg.Shards[0]); err != nil {
+		t.Fatal(err)
+	}
+	if after, _ := rig.node.Shard(0); before.Incarnation == 0 || after.Incarnation == before.Incarnation {
+		t.Errorf("the incarnations are %d and %d, want different ones above 0", before.Incarnation, after.Incarnation)
+	}
+	rig.close(t)
+}
+
 func TestNodeBatchesWritesOfGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig, cfg := newRig(8)

@@ -329,6 +329,8 @@ func TestNodeCatchesUpBySnapshot(t *testing.T) {
 			}
 		}
 		synctest.Wait()
+		incarnation := func(i int) uint64 { return net.rigs[i].node.Shards()[0].Incarnation }
+		ofLaggard, ofLeader := incarnation(lag), incarnation(leader)
 		net.setCut(uint64(lag+1), false)
 		time.Sleep(20 * time.Second) // fake time
 		net.propose(0, "last")
@@ -339,6 +341,9 @@ func TestNodeCatchesUpBySnapshot(t *testing.T) {
 		}
 		if first := net.rigs[lag].log.mu.groups[GroupOf(0)].state.First(); first < 10 {
 			t.Fatalf("the laggard's log starts at %d: it got no snapshot", first)
+		}
+		if incarnation(lag) == ofLaggard || incarnation(leader) != ofLeader {
+			t.Error("want a new incarnation of the laggard only")
 		}
 		net.close()
 	})

@@ -316,7 +316,7 @@ func (g *group) shardStatus(id shard.ID) outbound.ShardStatus {
 	return outbound.ShardStatus{
 		Shard: id, Learner: !s.Voter, Leader: s.Leads, Serving: s.Leader != 0 && (s.Settled || !s.Leads),
 		CaughtUp: s.CaughtUp, LeaderReplica: s.Leader, Term: s.Term, Commit: s.Commit, Applied: s.Applied,
-		SharesHistory: s.SharesHistory,
+		SharesHistory: s.SharesHistory, Incarnation: g.incarnation.Load(),
 	}
 }
 

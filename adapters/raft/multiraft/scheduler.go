@@ -26,6 +26,8 @@ type group struct {
 	stepBegan atomic.Int64 // of the running step, on the node's clock; 0: none
 	closed    atomic.Bool  // the group is not stepped any more; set under mu
 
+	incarnation atomic.Uint64 // see outbound.ShardStatus
+
 	stepping sync.Mutex // held while a worker steps the group
 	applying sync.Mutex // held while a worker applies to its state machine
 	loading  sync.Mutex // held while a worker reads its log
@@ -56,6 +58,7 @@ type group struct {
 
 func newGroup(n *Node, r replicaSpec, core *Replica) *group {
 	g := &group{node: n, id: r.group, toMachine: r.apply, core: core}
+	g.incarnation.Store(n.incarnations.Add(1))
 	g.stepLoop = progress.Watch(n.cfg.Watchdog, hang.Raft, r.group.String())
 	g.applyLoop = progress.Watch(n.cfg.Watchdog, hang.Apply, r.group.String())
 	g.mu.waiters = map[Ticket]*waiter{}

@@ -99,6 +99,7 @@ func (g *group) fetch(ctx context.Context, m *raftpb.Message) error {
 
 // install replaces the state with a fetched snapshot.
 func (g *group) install(ctx context.Context, i *InstallSnapshot) error {
+	g.incarnation.Store(g.node.incarnations.Add(1))
 	state, err := g.node.cfg.Snapshots.Install(ctx, g.id, i.Snapshot)
 	if err != nil {
 		return fmt.Errorf("install snapshot at %d: %w", i.Snapshot.Index, err)

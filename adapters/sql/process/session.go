@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -110,6 +111,7 @@ func (c *session) tables(ctx context.Context, r *wire.Request) (wire.Trailer, er
 	if len(r.Columns) > wire.ColumnsMax {
 		return wire.Trailer{}, fmt.Errorf("a process requests the columns of %d metrics", len(r.Columns))
 	}
+	confirmed.Expect(ctx, r.Columns)
 	response := wire.Trailer{Tables: make([]wire.Table, len(r.Columns))}
 	for i, text := range r.Columns {
 		name, err := metric.New(text)

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -46,7 +47,7 @@ func (s *Service) RunStatement(
 	ctx context.Context, req inbound.StatementRequest, to io.Writer,
 ) (samplesRead int64, err error) {
 	t := &tables{reader: s.reader, promQL: s.promQL, need: req.Requirement, warn: req.Warn}
-	err = s.run(ctx, req.Statement, t, to)
+	err = s.run(confirmed.Begin(ctx), req.Statement, t, to)
 	return t.samplesRead, t.explain(err)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
+	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -80,6 +81,7 @@ type attempt struct {
 func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
 	a := &attempt{Config: q.config, read: target.Read, boundary: q.config.View.Archive().Boundary()}
 	for futile := 0; futile < futileMax; {
+		confirmed.SetBoundary(ctx, a.boundary)
 		result, err := a.try(ctx, op)
 		if !errors.Is(err, consistency.ErrBoundaryMoved) {
 			return result, err
@@ -88,6 +90,7 @@ func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (r
 			return nil, stateError(ctx, err)
 		}
 		a.fenced = true
+		confirmed.Forget(ctx) // A replica may be behind the state.
 		current := a.View.Archive().Boundary()
 		if current == a.boundary {
 			futile++

@@ -55,7 +55,7 @@ func (replicas) Shard(shard.ID) (outbound.ShardStatus, bool) { return outbound.S
 func (replicas) Fence(context.Context, []shard.ID) error     { return nil }
 
 func localOf(store outbound.ShardReader) *query.Local {
-	return query.NewLocal(replicas{}, store, query.NewResultMemory(1<<30, nil))
+	return query.NewLocal(must(shard.NewMap(1, 1)), replicas{}, store, query.NewResultMemory(1<<30, nil))
 }
 
 func serviceOf(shards outbound.Reader) *query.Service {
@@ -74,7 +74,8 @@ type world struct {
 	damaged   []archive.Day
 	noLeader  error
 	crowded   bool
-	fetched   int // calls of Fence
+	isOlder   bool // the nodes know no middles
+	fetched   int  // calls of Fence
 }
 
 func newWorld(ctx context.Context, samples []sample, dropped archive.Day, nodes int) *world {
@@ -127,6 +128,9 @@ func (w *world) At(cluster.NodeID) outbound.Node {
 	var store outbound.ArchiveReader = files(w.samples)
 	if w.crowded {
 		store = crowded{w.samples}
+	}
+	if w.isOlder {
+		store = older{store}
 	}
 	type others struct{ outbound.Node }
 	return struct {
@@ -199,4 +203,14 @@ func (c crowded) ArchivePushdown(ctx context.Context, view archive.View, q range
 		return slices.Repeat(rangefunc.Result{{Rejected: true, Crowded: true}}, len(q.Parts())), nil
 	}
 	return c.files.ArchivePushdown(ctx, view, q)
+}
+
+// older is the archive on a node of an earlier release, as its client presents it.
+type older struct{ outbound.ArchiveReader }
+
+func (o older) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
+	if q.Parts()[0].Aggregation == rangefunc.Middles {
+		return q.Rejected(), nil
+	}
+	return o.ArchiveReader.ArchivePushdown(ctx, view, q)
 }
