@@ -108,7 +108,7 @@ RELEASE = -release $(CURDIR)/bin/released
 .PHONY: test-upgrade
 test-upgrade: bin/released ## upgrade a cluster of the last release to this version, node by node under load, and roll back
 	tests/cluster/upgrade.sh bin/released
-	$(TEST) ./tests/promql -run '^TestNodesAgreeWithPrometheus$$/nodes=3' $(RELEASE)
+	$(TEST) ./tests/promql -run '^Test(Nodes|StatsAcrossTheArchive)AgreeWithPrometheus$$/nodes=3' $(RELEASE)
 
 .PHONY: test-latency
 test-latency: ## check the strict bounds on failover, and scrape beside a pair of Prometheus servers; needs an idle machine

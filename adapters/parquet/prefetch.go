@@ -78,6 +78,11 @@ func (f *prefetcher) delayReading(ctx context.Context, p *part, targets []target
 	if !f.remembers(p.Samples, targets) {
 		return f.delay(ctx, p.Samples, targets, visit)
 	}
+	return f.delayWithoutFile(targets, visit)
+}
+
+// delayWithoutFile is delay for a visit that needs no file.
+func (f *prefetcher) delayWithoutFile(targets []target, visit func([]target) error) error {
 	if len(targets) == 0 {
 		return nil
 	}

@@ -53,8 +53,18 @@ func (f *feeder) read(ctx context.Context, within metric.Interval) error {
 			return nil
 		}
 		targets = slices.DeleteFunc(targets, func(t target) bool { return !t.overlaps(f.selector.Windows) })
-		return f.delayReading(ctx, p, targets, func(targets []target) error { return f.add(ctx, p, targets) })
+		add := func(targets []target) error { return f.add(ctx, p, targets) }
+		if !slices.ContainsFunc(targets, f.needsSamples) {
+			return f.delayWithoutFile(targets, add)
+		}
+		return f.delayReading(ctx, p, targets, add)
 	})
+}
+
+// needsSamples reports whether the total of a target cannot stand for its samples.
+func (f *feeder) needsSamples(t target) bool {
+	return !f.stream.TakesTotal(f.index, t.total) || t.hasOtherValues() || !t.spans.Covers(t.times()) ||
+		len(t.deleted) > 0
 }
 
 func (f *feeder) add(ctx context.Context, p *part, targets []target) error {
@@ -67,7 +77,15 @@ func (f *feeder) add(ctx context.Context, p *part, targets []target) error {
 			return err
 		}
 	}
-	return f.samples(ctx, p, targets, func(t *target, times []int64, values []float64) error {
+	sampled := targets[:0]
+	for _, t := range targets {
+		if f.needsSamples(t) {
+			sampled = append(sampled, t)
+		} else if err := f.stream.AppendTotal(f.index, t.series, t.times(), t.total); err != nil {
+			return err
+		}
+	}
+	return f.samples(ctx, p, sampled, func(t *target, times []int64, values []float64) error {
 		return f.stream.Append(f.index, t.series, times, values)
 	})
 }

@@ -264,6 +264,7 @@ func (w *world) compare(t *testing.T, rounds int) {
 		w.compareAggregates(t)
 		w.compareSamples(t)
 		w.comparePushdown(t)
+		w.compareMiddles(t)
 		w.compareLatest(t)
 		w.compareListing(t)
 	}

@@ -123,8 +123,12 @@ func encodePushdownTables(result rangefunc.Result, steps int) []*workerpb.SweepT
 			for _, t := range g.Tags {
 				group.Tags = append(group.Tags, t.Key, t.Value)
 			}
-			raw = appendColumns(raw[:0], g, steps)
-			group.Columns = s2.Encode(nil, raw)
+			if g.Middle != nil {
+				group.Columns = encodeMiddle(g.Middle)
+			} else {
+				raw = appendColumns(raw[:0], g, steps)
+				group.Columns = s2.Encode(nil, raw)
+			}
 			bytes += len(group.GetColumns())
 			if bytes > pushdownBytesMax || len(result[i].Groups)*steps > pushdownCellsMax {
 				table = &workerpb.SweepTable{Refused: true, TooLarge: true, SamplesRead: read}
@@ -188,7 +192,7 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 			return nil, err
 		}
 		for _, m := range table.GetGroups() {
-			g, err := decodePushdownGroup(m, q.Parts()[i].Aggregation, q.Steps(), buffer)
+			g, err := decodePushdownGroup(m, q, i, buffer)
 			if err != nil {
 				return nil, err
 			}
@@ -201,9 +205,8 @@ func decodePushdownTables(tables []*workerpb.SweepTable, q rangefunc.Query) (ran
 // stepBytesMax is the size of a step in all columns of a group with sums.
 const stepBytesMax = 4 + 8 + 4
 
-func decodePushdownGroup(
-	m *workerpb.SweepGroup, a rangefunc.Aggregation, steps int, buffer []byte,
-) (*rangefunc.Group, error) {
+func decodePushdownGroup(m *workerpb.SweepGroup, q rangefunc.Query, part int, buffer []byte) (*rangefunc.Group, error) {
+	a, steps := q.Parts()[part].Aggregation, q.Steps()
 	pairs := m.GetTags()
 	if len(pairs)%2 != 0 {
 		return nil, errMessage
@@ -211,6 +214,10 @@ func decodePushdownGroup(
 	tags := make([]metric.Tag, len(pairs)/2)
 	for i := range tags {
 		tags[i] = metric.Tag{Key: pairs[2*i], Value: pairs[2*i+1]}
+	}
+	if a == rangefunc.Middles {
+		middle, err := decodeMiddle(m.GetColumns(), q, part)
+		return &rangefunc.Group{Tags: tags, Counts: []uint32{1}, Middle: middle}, err
 	}
 	size, err := s2.DecodedLen(m.GetColumns())
 	if err != nil || size < 4*steps || size > len(buffer) {

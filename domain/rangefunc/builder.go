@@ -39,7 +39,12 @@ type Series struct {
 	// Middle replaces the samples in its span, and excludes Rollups. NewMiddle has only a span, and is filled. Both may
 	// be nil. They are allowed in a query of one step whose range covers the span, if Function.HasMiddle.
 	Middle, NewMiddle *Middle
+
+	omitted int // further samples for which the points in Columns stand, see Stream.AppendTotal
 }
+
+// hasCounts reports whether each point of the series is a number of samples, see points.mergeRollups.
+func (s *Series) hasCounts(f Function) bool { return f == CountOverTime && len(s.Rollups) > 0 }
 
 // NewBuilder returns a builder for the result of q.
 func NewBuilder(q Query) *Builder { return &Builder{query: q, tables: make([]table, len(q.parts))} }
@@ -95,12 +100,21 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 		}
 	}
 	if s.NewMiddle != nil {
-		areCounts := p.Function == CountOverTime && len(s.Rollups) > 0
-		s.NewMiddle.fill(&w.points, p.Function, areCounts)
+		s.NewMiddle.fill(&w.points, p.Function, s.hasCounts(p.Function))
 	}
-	w.omitted = 0
+	w.omitted = s.omitted
 	if s.Middle != nil {
-		w.omitted = w.insertMiddle(s.Middle)
+		if !s.Middle.isFinite() {
+			t.reject()
+			return nil
+		}
+		w.omitted += w.insertMiddle(s.Middle)
+	}
+	if p.Aggregation == Middles {
+		if steps.IsEmpty() {
+			return nil
+		}
+		return b.addMiddle(part, s, w)
 	}
 	first, row, err := w.evaluate(&b.query, p, f, steps, ended)
 	if errors.Is(err, errNotFinite) {
@@ -232,10 +246,14 @@ const groupBytes = 512
 
 // ReserveGroups reserves the memory for count groups of a part, which may grow to all steps.
 func (q Query) ReserveGroups(part, count int) error {
+	return q.reserve(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
+}
+
+func (q Query) reserve(bytes int64) error {
 	if q.MemoryBudget() == nil {
 		return nil
 	}
-	return q.MemoryBudget().Take(int64(count) * int64(groupBytes+q.parts[part].Aggregation.cellBytes()*q.steps))
+	return q.MemoryBudget().Take(bytes)
 }
 
 func (t *table) reject() { t.Rejected, t.Groups, t.index = true, nil, nil }

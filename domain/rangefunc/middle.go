@@ -15,6 +15,18 @@ type Middle struct {
 	samples int // for which the points stand
 }
 
+// RestoreMiddle returns the middle of a whole range that has these Points, and charges it to the memory budget of q. It
+// keeps the slices.
+func (q Query) RestoreMiddle(times []int64, values []float64, samples int) (*Middle, error) {
+	m := &Middle{Span: metric.AllTime, times: times, values: values, samples: samples}
+	return m, q.reserve(m.Bytes())
+}
+
+// Points returns the points, which callers must not change, and the number of samples for which they stand.
+func (m *Middle) Points() (times []int64, values []float64, samples int) {
+	return m.times, m.values, m.samples
+}
+
 // HasMiddle reports whether a Middle can stand for samples of the function.
 func (f Function) HasMiddle() bool {
 	switch f {
@@ -31,6 +43,11 @@ func (q Query) HasMiddles(part int) bool { return q.steps == 1 && q.parts[part].
 
 // IsEmpty reports whether the series has no sample in the span.
 func (m *Middle) IsEmpty() bool { return m.samples == 0 }
+
+// isFinite reports false if a sum has overflowed.
+func (m *Middle) isFinite() bool {
+	return !slices.ContainsFunc(m.values, func(v float64) bool { return !metric.IsFinite(v) })
+}
 
 // middleBytes is the memory of a middle in a map, without its points.
 const middleBytes = 112
@@ -78,9 +95,26 @@ func (m *Middle) extend(p *points, f Function, before int64) {
 	m.Span.To = before - 1
 	samples := m.samples + len(p.values)
 	m.fill(p, f, false)
-	both := points{times: m.times, values: m.values}
+	m.samples = samples
+	m.condense(f)
+}
+
+// join adds the middle of the times that follow.
+func (m *Middle) join(next *Middle, f Function) {
+	isShort := len(m.values) < condenseSamplesMin // A long one has many resets, which would be copied again and again.
+	m.times = append(m.times, next.times...)
+	m.values = append(m.values, next.values...)
+	m.samples += next.samples
+	if isShort {
+		m.condense(f)
+	}
+}
+
+// condense replaces the points by those that stand for them.
+func (m *Middle) condense(f Function) {
+	all, samples := points{times: m.times, values: m.values}, m.samples
 	m.times, m.values = nil, nil
-	m.fill(&both, f, false)
+	m.fill(&all, f, false)
 	m.samples = samples
 }
 

@@ -63,6 +63,9 @@ func (r *Recorded) Bytes() int64 { return r.table.bytes() }
 func (t Table) bytes() (n int64) {
 	for _, g := range t.Groups {
 		n += int64(groupBytes + 4*cap(g.Counts) + 16*cap(g.Sums) + 8*cap(g.Extremes))
+		if g.Middle != nil {
+			n += g.Middle.Bytes()
+		}
 		for _, tag := range g.Tags {
 			n += int64(len(tag.Key) + len(tag.Value))
 		}
@@ -155,7 +158,7 @@ func (t Table) cut(steps Steps) Table {
 		if lo >= hi {
 			continue
 		}
-		some := &Group{Tags: g.Tags, First: g.First + lo, Counts: g.Counts[lo:hi:hi]}
+		some := &Group{Tags: g.Tags, First: g.First + lo, Counts: g.Counts[lo:hi:hi], Middle: g.Middle}
 		if g.Sums != nil {
 			some.Sums = g.Sums[lo:hi:hi]
 		}

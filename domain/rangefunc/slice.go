@@ -59,6 +59,9 @@ func (b *Builder) Join(s Slice, result Result) error {
 	for k, part := range s.of {
 		for _, other := range b.tables[part].admit(result[k]) {
 			g, err := b.group(part, other.Tags)
+			if err == nil && other.Middle != nil {
+				err = b.query.reserve(other.Middle.Bytes())
+			}
 			if err != nil {
 				return err
 			}

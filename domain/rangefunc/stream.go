@@ -3,6 +3,7 @@ package rangefunc
 import (
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -39,6 +40,7 @@ type tail struct {
 	columns []rawdata.Column // none is empty
 	samples int
 	middle  *Middle // stands for the samples before columns, or is nil
+	omitted int     // see Series
 	charged int64
 }
 
@@ -57,6 +59,47 @@ func (s *Stream) IsRejected(part int) bool { return s.builder.IsRejected(part) }
 // Append adds the next samples of a series, at least one. It does not keep the slices.
 func (s *Stream) Append(part int, series metric.Series, times []int64, values []float64) error {
 	return s.appendColumn(part, series, rawdata.ColumnOf(times, values))
+}
+
+// TakesTotal reports whether AppendTotal gives the result of the samples that a total summarizes.
+func (s *Stream) TakesTotal(part int, total aggregate.Partial) bool {
+	p := &s.builder.query.parts[part]
+	if p.Aggregation != Middles || total.Count() == 0 {
+		return false
+	}
+	switch p.Function {
+	case CountOverTime, PresentOverTime:
+		return true
+	case SumOverTime, AvgOverTime:
+		_, overflow := total.Sum()
+		return overflow == nil
+	case MinOverTime: // Of 0 and -0, PromQL takes the earlier one, which a total does not know.
+		return total.Min() != 0
+	case MaxOverTime:
+		return total.Max() != 0
+	default:
+		return false
+	}
+}
+
+// AppendTotal is Append for the total of the samples from the first to the last of some times. These must all be
+// finite, and lie in the range.
+func (s *Stream) AppendTotal(part int, series metric.Series, times metric.Interval, total aggregate.Partial) error {
+	if s.IsRejected(part) {
+		return nil
+	}
+	parts := total.Parts()
+	at, values := []int64{times.From}, []float64{parts.Max}
+	switch f := s.builder.query.parts[part].Function; {
+	case f == MinOverTime:
+		values[0] = parts.Min
+	case (f == SumOverTime || f == AvgOverTime) && parts.Count > 1:
+		at, values = []int64{times.From, times.To}, []float64{parts.Sum, parts.Compensation}
+	}
+	omitted := int(parts.Count) - len(at)
+	s.parts[part].of(series).omitted += omitted
+	s.builder.tables[part].SamplesRead += int64(omitted)
+	return s.Append(part, series, at, values)
 }
 
 // AppendColumns is Append for columns.
@@ -185,7 +228,7 @@ func (s *Stream) compute(part int, t *tail, next int) error {
 	}
 	steps := Steps{First: t.next, Next: next}
 	t.next = next
-	series := Series{Tags: t.series.Tags(), Columns: t.columns, Middle: t.middle}
+	series := Series{Tags: t.series.Tags(), Columns: t.columns, Middle: t.middle, omitted: t.omitted}
 	return s.builder.add(part, series, steps, &s.scratch, s.ended)
 }
 

@@ -36,6 +36,7 @@ type Group struct {
 	Counts   []uint32                // of series with a value
 	Sums     []aggregate.Compensated // for Sum and Avg
 	Extremes []float64               // for Min and Max
+	Middle   *Middle                 // for Middles, which has no columns but Counts; immutable
 }
 
 // cellBytes returns the memory that a step of a group takes.
@@ -143,6 +144,7 @@ func (g *Group) set(i int, v float64) {
 
 // merge adds the group of another node, whose steps begin at offset.
 func (g *Group) merge(offset int, o *Group, a Aggregation) {
+	g.Middle = o.Middle // Only one table has the series.
 	offset += o.First
 	g.Cover(Steps{First: offset, Next: offset + len(o.Counts)}, a)
 	offset -= g.First

@@ -169,7 +169,7 @@ func (w *remoteWriter) Commit() error {
 func (w *remoteWriter) Rollback() error { return nil }
 
 // queryNode sends a query to the HTTP API of a node.
-func queryNode(ctx context.Context, c *node.Client, q adapter.Query) response {
+func queryNode(ctx context.Context, c *node.Client, q adapter.Query, header ...string) response {
 	seconds := func(ms int64) string { return strconv.FormatFloat(float64(ms)/1000, 'f', 3, 64) }
 	path, form := "/api/v1/query", url.Values{"query": {q.Text}, "time": {seconds(q.Start.UnixMilli())}}
 	if q.Step > 0 {
@@ -181,7 +181,7 @@ func queryNode(ctx context.Context, c *node.Client, q adapter.Query) response {
 	if q.Lookback > 0 {
 		form.Set("lookback_delta", seconds(q.Lookback.Milliseconds()))
 	}
-	a, err := c.Do(ctx, http.MethodGet, path+"?"+form.Encode(), "")
+	a, err := c.Do(ctx, http.MethodGet, path+"?"+form.Encode(), "", header...)
 	if err != nil {
 		return response{err: err}
 	}

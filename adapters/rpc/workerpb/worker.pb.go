@@ -2747,7 +2747,8 @@ func (x *SweepTable) GetCrowded() bool {
 }
 
 // SweepGroup holds consecutive columns, little endian and compressed with s2: a 4-byte count for each step, then, if the
-// aggregation needs them, either 8-byte sums and their 4-byte compensations or 8-byte extremes.
+// aggregation needs them, either 8-byte sums and their 4-byte compensations or 8-byte extremes. A group with a
+// middle has the layout of middle.go instead.
 type SweepGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Tags          []string               `protobuf:"bytes,1,rep,name=tags,proto3" json:"tags,omitempty"` // alternating keys and values

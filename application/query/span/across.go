@@ -52,8 +52,8 @@ func (a *attempt) eachSeries(
 	return nil
 }
 
-// computeAcross computes a query from its samples, because no other node has all of a series at once. It rejects the
-// query if that exceeds a limit, since PromQL's engine can read a series in pieces.
+// computeAcross computes a query from middles or samples, because no other node has all of a series at once. It rejects
+// the query if that exceeds a limit, since PromQL's engine can read a series in pieces.
 func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefunc.Result, error) {
 	result := make(rangefunc.Result, len(q.Parts()))
 	for part := range result {
@@ -71,6 +71,15 @@ func (a *attempt) computeAcross(ctx context.Context, q rangefunc.Query) (rangefu
 
 // computePart computes a query of one part. Files hold days, so it reads by series only what it cannot read by time.
 func (a *attempt) computePart(ctx context.Context, q rangefunc.Query) (rangefunc.Table, error) {
+	if q.HasMiddles(0) && q.Samples().Selectors()[0].Range.To() >= a.boundary.Dropped {
+		memory := outbound.NewMemoryScope(q.MemoryBudget())
+		table, err := a.chainMiddles(ctx, q.WithMemoryBudget(memory))
+		// An earlier release rejects middles, and so does a node that lacks memory for them.
+		if !table.Rejected && !cursor.IsTooLarge(err) {
+			return table, err
+		}
+		memory.Release()
+	}
 	if q.Parts()[0].IsSeparable() {
 		return a.addEachSeries(ctx, q, rawdata.AnyOrder)
 	}

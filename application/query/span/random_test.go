@@ -34,12 +34,13 @@ func TestQueriesDoNotNotice(t *testing.T) {
 		w := newWorld(t.Context(), samples, dropped, rapid.IntRange(1, 4).Draw(r, "nodes"))
 		w.drop(t.Context(), archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "dropped by the shard")))
 		w.crowded = rapid.Bool().Draw(r, "crowded")
+		w.isOlder = rapid.IntRange(0, 3).Draw(r, "older nodes") == 3
 		known := archive.Day(rapid.Int32Range(0, int32(dropped)).Draw(r, "known to the gateway"))
 		whole, divided := serviceOf(localOf(storeOf(t.Context(), samples))), serviceOf(w.querier())
 		for range 12 {
 			w.known = known
 			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport,
-				anyPushdown, anyPushdown).Draw(r, "query")
+				anyPushdown, anyPushdown, anyStat, anyStat).Draw(r, "query")
 			got := ask(t.Context(), divided)
 			if diff := cmp.Diff(ask(t.Context(), whole), got); diff != "" && !slices.Contains(got, incomplete) {
 				r.Fatalf("-undivided +divided:\n%s", diff)
@@ -252,19 +253,35 @@ var anyPushdown = rapid.Custom(func(r *rapid.T) check {
 	}
 	step := rapid.SampledFrom([]int64{1, 12, 24, 130}).Draw(r, "hours") * time.Hour.Milliseconds()
 	steps := rapid.SampledFrom([]int{50, 3, 1}).Draw(r, "steps")
-	q := must(rangefunc.NewQuery(step*int64(min(steps-1, 1)), steps, parts...))
+	return pushdownCheck(must(rangefunc.NewQuery(step*int64(min(steps-1, 1)), steps, parts...)))
+})
+
+// anyStat is one long range, with any function that has a middle.
+var anyStat = rapid.Custom(func(r *rapid.T) check {
+	part := anyPart.Draw(r, "part")
+	part.Function = rapid.SampledFrom([]rangefunc.Function{
+		rangefunc.Rate, rangefunc.Increase, rangefunc.Delta, rangefunc.Resets, rangefunc.SumOverTime,
+		rangefunc.AvgOverTime, rangefunc.MinOverTime, rangefunc.MaxOverTime, rangefunc.CountOverTime,
+		rangefunc.LastOverTime, rangefunc.PresentOverTime,
+	}).Draw(r, "function")
+	part.Range = time.Duration(rapid.SampledFrom([]int{48, 200, 400, 10_000}).Draw(r, "hours")) * time.Hour
+	return pushdownCheck(must(rangefunc.NewQuery(0, 1, part)))
+})
+
+func pushdownCheck(q rangefunc.Query) check {
 	return func(ctx context.Context, s *query.Service) (lines []string) {
 		for i, table := range must(s.Pushdown(ctx, inbound.PushdownRequest{Query: q})) {
 			for _, g := range table.Groups {
 				for step, n := range g.Counts {
-					if parts[i].IsSeparable() { // Pieces of series are counted, and only show that there is a value.
+					if q.Parts()[i].IsSeparable() { // Pieces of series are counted, and only show a value.
 						g.Counts[step] = min(n, 1)
 					}
 				}
-				lines = append(lines, fmt.Sprint(i, *g))
+				values, _ := g.Values(q.Parts()[i].Aggregation)
+				lines = append(lines, fmt.Sprintf("%d %v %d %v %.11g", i, g.Tags, g.First, g.Counts, values))
 			}
 		}
 		slices.Sort(lines)
 		return lines
 	}
-})
+}

@@ -70,6 +70,19 @@ func (a *attempt) divide(view archive.View, how order) (pieces []piece) {
 	return pieces
 }
 
+// blocks returns a piece for each block of a view, in order.
+func (a *attempt) blocks(view archive.View) (pieces []piece) {
+	for rest := view.Versions; len(rest) > 0; {
+		block, n := uint32(rest[0].Day)/blockDays, 1
+		for n < len(rest) && uint32(rest[n].Day)/blockDays == block {
+			n++
+		}
+		view.Versions, rest = rest[:n:n], rest[n:]
+		pieces = append(pieces, piece{view: view, nodes: a.rank(block)})
+	}
+	return pieces
+}
+
 // blockOf returns the block by which a day is assigned, and a day up to which the next ones have the same.
 func blockOf(day archive.Day, view archive.View, how order) (block uint32, last archive.Day) {
 	month := day.Month()
