@@ -134,11 +134,13 @@ func TestShortAndUnalignedQueriesKeepLittle(t *testing.T) {
 	p, _ := newMonth(t, duckdb.Options{CacheBytesMax: cacheBytes})
 	p.shareRead(monthAt(t, rangefunc.Deriv, monthHours*hour))
 	chunks := p.duck.ReclaimableBytes()
-	for range 3 {
-		p.shareRead(panelAt(t, monthHours*hour, 6))
+	rule := rangefunc.Part{Function: rangefunc.Increase, Range: 6 * time.Hour, First: monthHours * hour / 1000}
+	for i := range int64(3) {
+		p.shareRead(queryOfEach(t, rule, 1))
+		p.shareRead(panelAt(t, monthHours*hour+i*1000, 6))
 	}
 	if more := p.duck.ReclaimableBytes() - chunks; more != 0 {
-		t.Errorf("a short panel has added %d bytes to the cache", more)
+		t.Errorf("short rules, and short panels that never repeat, have added %d bytes to the cache", more)
 	}
 	for i := range int64(30) {
 		p.shareRead(panelAt(t, monthHours*hour+i*1000, monthHours))
@@ -146,6 +148,22 @@ func TestShortAndUnalignedQueriesKeepLittle(t *testing.T) {
 	if more := p.duck.ReclaimableBytes() - chunks; more > cacheBytes/64 || p.duck.CacheReuses() > 0 {
 		t.Errorf("unaligned panels have added %d bytes, and reused %d results", more, p.duck.CacheReuses())
 	}
+}
+
+// TestShortPanelsAreReused has two with the expression and the step of a long one.
+func TestShortPanelsAreReused(t *testing.T) {
+	t.Parallel()
+	p, _ := newMonth(t, duckdb.Options{})
+	for run := range 4 {
+		long := p.shareRead(panelAt(t, monthHours*hour, 14))
+		short := p.shareRead(panelAt(t, monthHours*hour, 8))
+		earlier := p.shareRead(panelAt(t, (monthHours-3)*hour, 8))
+		if (long < 0.3) != (run > 0) || (short < 0.3) != (run > 1) || (earlier < 0.3) != (run > 1) {
+			t.Errorf("run %d has read %.2f, %.2f and %.2f of the samples", run, long, short, earlier)
+		}
+	}
+	p.appendOne((monthHours-2)*hour + 1000)
+	p.shareRead(panelAt(t, monthHours*hour, 8))
 }
 
 // budgetFunc is a memory budget that calls a function.

@@ -18,6 +18,7 @@ type Key struct {
 	// A Result has these instead of a window.
 	Query  string // all that it depends on, other than the samples and the query's times
 	Period int64  // numbers the time at which the query begins
+	Brief  bool   // it covers a few hours, and so saves less than others
 }
 
 // kind distinguishes blocks by their content.

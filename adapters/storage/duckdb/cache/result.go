@@ -25,6 +25,8 @@ const (
 	resultsDivisor = 4
 	// Those of other queries are on trial. They take only free memory, at most 1/trialDivisor, and are evicted first.
 	trialDivisor = 32
+	// Brief results are kept only for repeated queries, take at most 1/briefDivisor, and evict no longer ones.
+	briefDivisor = 8
 	// missedMax bounds the queries that the cache remembers without having their results.
 	missedMax = 1 << 15
 )
@@ -56,6 +58,7 @@ type share struct {
 // results is what the cache knows of results. Its lock guards them.
 type results struct {
 	repeated, onTrial share
+	brief             share
 	requests          uint64
 	missed            map[uint64]request // the last one that found nothing, by the hash of its key
 }
@@ -119,7 +122,7 @@ func (c *Cache) PutResult(l *Lookup, r Result) {
 func (c *Cache) admit(l *Lookup, b *resultBlock) {
 	to, bytesMax := c.shareOf(l)
 	if old := c.resultOf(l.key); old != nil {
-		if old.share == &c.mu.results.repeated && !l.IsRepeated() {
+		if old.share != &c.mu.results.onTrial && !l.IsRepeated() {
 			return
 		}
 		c.drop(c.mu.blocks[l.key])
@@ -131,6 +134,9 @@ func (c *Cache) admit(l *Lookup, b *resultBlock) {
 		}
 		c.drop(victim)
 	}
+	if l.key.Brief && !c.evictBlocksFor(b.bytes) {
+		return
+	}
 	if !c.evictFor(b.bytes) {
 		return
 	}
@@ -140,9 +146,29 @@ func (c *Cache) admit(l *Lookup, b *resultBlock) {
 	c.insert(l.key, b)
 }
 
+// evictBlocksFor is evictFor that spares all results.
+func (c *Cache) evictBlocksFor(bytes int64) bool {
+	fits := func() bool { return c.mu.bytes+c.mu.reading+bytes <= c.bytesMax }
+	for e := c.mu.recent.Back(); e != nil && !fits(); {
+		victim, _ := e.Value.(*entry)
+		newer := e.Prev()
+		if _, isResult := victim.block.(*resultBlock); !isResult {
+			c.drop(e)
+			c.mu.stats.Evictions++
+		}
+		e = newer
+	}
+	return fits()
+}
+
 // shareOf returns the share for the result of a lookup, and its limit.
 func (c *Cache) shareOf(l *Lookup) (_ *share, bytesMax int64) {
-	if l.IsRepeated() {
+	switch {
+	case l.key.Brief && l.IsRepeated():
+		return &c.mu.results.brief, c.bytesMax / briefDivisor
+	case l.key.Brief:
+		return &c.mu.results.brief, 0
+	case l.IsRepeated():
 		return &c.mu.results.repeated, c.bytesMax / resultsDivisor
 	}
 	onTrial := &c.mu.results.onTrial
@@ -166,7 +192,7 @@ func (c *Cache) resultBytesMax(l *Lookup, files int) int64 {
 	if c.victimFor(l, in) != nil {
 		return bytesMax / int64(files)
 	}
-	return min(bytesMax/int64(files), bytesMax-in.bytes)
+	return max(0, min(bytesMax/int64(files), bytesMax-in.bytes))
 }
 
 // resultOf returns the result of a key, or nil.

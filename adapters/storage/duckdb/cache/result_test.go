@@ -101,3 +101,31 @@ func TestRecurringPhasesAreNoRepetition(t *testing.T) {
 		t.Error("the result of the repeated phase was replaced")
 	}
 }
+
+// TestBriefResultsEvictNoLongOnes fills the cache, in which two long results are the least recently used entries.
+func TestBriefResultsEvictNoLongOnes(t *testing.T) {
+	const limit = 1 << 20
+	c := cache.New(limit)
+	repeated, once := cache.Key{Query: "repeated"}, cache.Key{Query: "once"}
+	request(c, repeated)
+	request(c, repeated)
+	request(c, once)
+	block := blockOf(cache.Version{}, 1, 100, 1)
+	for day := range (limit - c.Stats().Bytes) / block.Bytes() {
+		cache.Put(c, cache.Key{Day: day}, block, is(cache.Version{}))
+	}
+	for run := range 4 {
+		hits := 0
+		for panel := range 500 {
+			if request(c, cache.Key{Query: strconv.Itoa(panel), Brief: true}) {
+				hits++
+			}
+		}
+		if (hits > 20) != (run > 1) || hits > limit/8/4000 || c.Stats().Bytes > limit {
+			t.Errorf("run %d: %d hits with %d bytes, want an eighth of the cache", run, hits, c.Stats().Bytes)
+		}
+	}
+	if !request(c, repeated) || !request(c, once) {
+		t.Error("a long result was evicted")
+	}
+}

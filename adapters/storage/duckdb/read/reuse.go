@@ -15,14 +15,16 @@ import (
 // middles of one long range. ../cache/DESIGN.md explains the design.
 
 const (
-	// reuseSpanMin is the shortest time whose results are worth keeping.
-	reuseSpanMin = 12 * shardfile.HourMicros
+	// stepsSpanMin is the shortest time whose steps are worth keeping.
+	stepsSpanMin = shardfile.HourMicros
+	// longSpanMin is that for middles, and the time below which steps are cache.Key.Brief.
+	longSpanMin = 12 * shardfile.HourMicros
 	// middleLead is how far a range may at least move on before its middles are computed again.
 	middleLead = 3 * shardfile.HourMicros
 )
 
-func isWorthKeeping(times metric.Interval) bool {
-	return !times.IsEmpty() && times.To-times.From >= reuseSpanMin
+func lasts(times metric.Interval, micros int64) bool {
+	return !times.IsEmpty() && times.To-times.From >= micros
 }
 
 // reuse is what the read of one selection takes from the cache, and what it records for the next query.
@@ -56,22 +58,32 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 	if !hasSteps && !w.query.HasMiddles(part.selector) {
 		return
 	}
+	spanMin := int64(longSpanMin)
+	if hasSteps {
+		spanMin = stepsSpanMin
+	}
 	var identity string
 	var phase int64
 	for i := range part.others {
 		p := &part.others[i]
-		if !isWorthKeeping(p.spans.Hull().Intersect(p.extent.All)) {
+		stored := p.spans.Hull().Intersect(p.extent.All)
+		if !lasts(stored, spanMin) {
 			continue
 		}
 		r := &reuse{basis: p.basis()}
-		if !isWorthKeeping(r.basis.Times) {
+		if !lasts(r.basis.Times, spanMin) {
 			continue
 		}
 		if identity == "" {
 			identity, phase = w.query.Identity(part.selector)
 		}
-		key := cache.Key{Owner: p.shard.Owner(), Metric: p.metric, Query: identity, Period: w.period(part.selector)}
+		key := cache.Key{Owner: p.shard.Owner(), Metric: p.metric, Query: identity}
+		key.Brief = !lasts(stored, longSpanMin) || !lasts(r.basis.Times, longSpanMin)
+		key.Period = w.period(part.selector, key)
 		r.past = s.cache.GetResult(key, phase, len(part.others))
+		if key.Brief && !r.past.IsRepeated() {
+			continue
+		}
 		r.memory = outbound.NewLimitedMemoryScope(w.memory.spare(), max(1, r.past.BytesMax)) // 0 would be no limit
 		if hasSteps {
 			r.planSteps(p, w.query, part.selector)
@@ -83,10 +95,13 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 }
 
 // period numbers the time at which a part begins, so that the same part with an offset has a result of its own.
-func (w *pushdownReceiver) period(part int) int64 {
+func (w *pushdownReceiver) period(part int, key cache.Key) int64 {
 	const microsPerMilli = 1000
 	width := middleLead / microsPerMilli
-	if w.query.Steps() > 1 {
+	switch {
+	case key.Brief:
+		width = max(shardfile.HourMicros/microsPerMilli, w.query.Step())
+	case w.query.Steps() > 1:
 		width = max(shardfile.DayMicros/microsPerMilli, w.query.Step())
 	}
 	return w.query.Parts()[part].First / width
@@ -122,7 +137,7 @@ func (r *reuse) planMiddles(p *selection) {
 	case ok && p.unchangedSince(r.past.Basis).Covers(span) && r.basis.Times.To-span.To <= shardfile.DayMicros:
 		r.middles = cached
 		p.spans = p.spans.Without(span)
-	case r.past.IsRepeated() && isWorthKeeping(r.basis.Times):
+	case r.past.IsRepeated() && lasts(r.basis.Times, longSpanMin):
 		r.newMiddles = middles{}
 	}
 }
