@@ -30,6 +30,7 @@ type options struct {
 	before  string
 	peer    string
 	etcd    string
+	haproxy string
 	systems string
 	seed    uint64
 	profile string
@@ -80,6 +81,7 @@ func main() {
 	flag.StringVar(&o.before, "before", "", "another version's binary, which is measured too")
 	flag.StringVar(&o.peer, "peer", "", "VictoriaMetrics' binary, which is measured too")
 	flag.StringVar(&o.etcd, "etcd", "", "etcd's binary, which the shape basic measures too")
+	flag.StringVar(&o.haproxy, "haproxy", "", "HAProxy's binary, which the shape refresh puts before three nodes")
 	flag.StringVar(&o.systems, "systems", "", "systems to measure, of one,before,three,peer; empty: all there are")
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of the values")
 	flag.StringVar(&o.profile, "profile", "", "write CPU profiles of all nodes to files whose names begin so")

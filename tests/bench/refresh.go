@@ -73,7 +73,7 @@ func measureRefreshes(ctx context.Context, o options, shape, folder string, out 
 		case "one":
 			t.starters = o.singleNodes()
 		case "three":
-			t.starters = slices.DeleteFunc(o.threeNodes(), isPeer)
+			t.starters = o.threeNodes()
 		case "small":
 			t.starters, t.memory = slices.DeleteFunc(o.singleNodes(), isPeer), "512m"
 		default:
@@ -118,10 +118,16 @@ func (t *refreshTrial) measure(ctx context.Context, shape string) error {
 			return err
 		}
 	}
-	if err := t.checkReused(ctx); err != nil || (shape != yearShape && shape != yearInS3Shape) {
+	if err := t.checkReused(ctx); err != nil {
 		return err
 	}
-	return t.measureStat(ctx)
+	switch {
+	case shape == yearShape || shape == yearInS3Shape:
+		return t.measureStats(ctx)
+	case shape == refreshShape && t.haproxy != "":
+		return t.runPhase(ctx, phase{"balancer", t.measureBalancer})
+	}
+	return nil
 }
 
 // chooseData sets the history and the dashboards of a shape, and returns the phase that follows its ingest. The history

@@ -92,8 +92,9 @@ func (t *refreshTrial) archive(ctx context.Context) error {
 	})
 }
 
-// measureStat loads a stat of the year as of yesterday, with empty caches, and then as of now. It does so -loads times.
-func (t *refreshTrial) measureStat(ctx context.Context) error {
+// measureStats loads a stat of the year as of yesterday, with empty caches, and then as of now. It does so -loads
+// times. Then it refreshes another one.
+func (t *refreshTrial) measureStats(ctx context.Context) error {
 	for range t.loads {
 		if err := t.restartCold(ctx); err != nil {
 			return err
@@ -102,7 +103,34 @@ func (t *refreshTrial) measureStat(ctx context.Context) error {
 			return err
 		}
 	}
-	return t.checkTrue(ctx, month.YearStat)
+	if err := t.runPhase(ctx, phase{"increase", t.refreshIncrease}); err != nil {
+		return err
+	}
+	return errors.Join(t.checkTrue(ctx, month.YearStat), t.checkTrue(ctx, month.YearIncrease))
+}
+
+// refreshIncrease loads the year's increase at each refresh. What the nodes write meanwhile bounds their traffic.
+func (t *refreshTrial) refreshIncrease(ctx context.Context) error {
+	const refreshes = 10
+	kinds := append([]string{"first load", "second load"}, slices.Repeat([]string{"refresh"}, refreshes)...)
+	for load, kind := range kinds {
+		t.turn++
+		before := make([]int64, len(t.systems))
+		for i, s := range t.systems {
+			before[i] = node.ActivityOf(s.pids...).OutputBytes
+		}
+		now := t.incoming.End().Add(-time.Duration(len(kinds)-1-load) * refreshInterval)
+		if err := t.loadDashboard(ctx, month.YearIncrease, now, kind, unvaried); err != nil {
+			return err
+		}
+		for i, s := range t.systems {
+			if s.cluster != nil && kind == "refresh" {
+				written := node.ActivityOf(s.pids...).OutputBytes - before[i]
+				t.note(month.YearIncrease.Name+", refresh: MB to sockets and files", i, float64(written)/1e6)
+			}
+		}
+	}
+	return nil
 }
 
 func (t *refreshTrial) loadStat(ctx context.Context) error {

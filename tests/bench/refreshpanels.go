@@ -104,7 +104,7 @@ func (t *refreshTrial) loadDashboard(
 	results := make([][]month.Result, len(t.systems))
 	for k := range t.systems {
 		i := (t.turn + k) % len(t.systems)
-		got, cpu, err := t.loadPanels(ctx, i, d.Requests(now), vary)
+		got, cpu, err := t.systems[i].loadPanels(ctx, t.browsers[i], d.Requests(now), vary)
 		if err != nil {
 			return fmt.Errorf("%s of %s: %w", d.Name, t.systems[i].name, err)
 		}
@@ -127,8 +127,8 @@ func (t *refreshTrial) loadDashboard(
 func (t *refreshTrial) checkReused(ctx context.Context) error {
 	for _, d := range t.dashboards {
 		requests := d.Requests(t.incoming.End())
-		reused, _, errReused := t.loadPanels(ctx, 0, requests, unvaried)
-		computed, _, errComputed := t.loadPanels(ctx, 0, requests, variantOf)
+		reused, _, errReused := t.systems[0].loadPanels(ctx, t.browsers[0], requests, unvaried)
+		computed, _, errComputed := t.systems[0].loadPanels(ctx, t.browsers[0], requests, variantOf)
 		if err := errors.Join(errReused, errComputed); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (t *refreshTrial) checkTrue(ctx context.Context, d month.Dashboard) error {
 	if t.truth == nil {
 		return nil
 	}
-	got, _, errGot := t.loadPanels(ctx, 0, d.Requests(t.incoming.End()), unvaried)
+	got, _, errGot := t.systems[0].loadPanels(ctx, t.browsers[0], d.Requests(t.incoming.End()), unvaried)
 	want, errWant := d.Expected(ctx, t.truth, t.incoming.End())
 	if err := errors.Join(errGot, errWant); err != nil {
 		return err
@@ -159,10 +159,9 @@ func (t *refreshTrial) checkTrue(ctx context.Context, d month.Dashboard) error {
 }
 
 // loadPanels sends all requests at once, as a browser does. It returns the result of each panel, and the CPU time.
-func (t *refreshTrial) loadPanels(
-	ctx context.Context, system int, panels [][]string, vary variation,
+func (s *system) loadPanels(
+	ctx context.Context, client *node.Client, panels [][]string, vary variation,
 ) (results []month.Result, cpu time.Duration, err error) {
-	s, client := t.systems[system], t.browsers[system]
 	var group errgroup.Group
 	bodies, before := make([][]string, len(panels)), s.cpu()
 	for p, paths := range panels {

@@ -41,12 +41,16 @@ type Dashboard struct {
 // their name has a step.
 var Dashboards = []Dashboard{
 	{"1 hour", time.Hour, scrapeInterval, overview, Tolerance{Relative: 1, Outliers: 0.5}},
-	{"7 days", 7 * day, 30 * time.Minute, overview, Similar},
+	{"6 hours", 6 * time.Hour, time.Minute, overview, Tolerance{Relative: 1, Outliers: 0.5}},
+	Week,
 	{"30 days", Span, 2 * time.Hour, overview, Similar},
 	{"30 days by 30 minutes", Span, 30 * time.Minute, overview, Similar},
 	{"7 days of each pod", 7 * day, 30 * time.Minute, eachPod, Similar},
 	{"SLO value", Span, 0, []string{latencySLO}, Similar},
 }
+
+// Week is one of the Dashboards.
+var Week = Dashboard{"7 days", 7 * day, 30 * time.Minute, overview, Similar}
 
 const podsByNamespace = `sum by (namespace) (rate(container_cpu_usage_seconds_total[$__rate_interval]))`
 
@@ -68,6 +72,9 @@ var (
 		0,
 		[]string{`avg(avg_over_time(disk_used_gigabytes[$__range]))`},
 		Similar,
+	}
+	YearIncrease = Dashboard{
+		"year's increase", 365 * day, 0, []string{`sum by (zone) (increase(requests_total[$__range]))`}, Similar,
 	}
 )
 

@@ -11,6 +11,7 @@ import (
 type Activity struct {
 	WakeUps      int64 // voluntary context switches of the threads that still exist
 	WrittenBytes int64 // the page cache that they have dirtied, which can be several times what a device is sent
+	OutputBytes  int64 // all that they have written to sockets and files
 }
 
 // ActivityOf returns the sum of the activity of running processes (Linux only).
@@ -18,6 +19,7 @@ func ActivityOf(pids ...int) (a Activity) {
 	for _, pid := range pids {
 		a.WakeUps += sumField(fmt.Sprintf("/proc/%d/task/*/status", pid), "voluntary_ctxt_switches")
 		a.WrittenBytes += sumField(fmt.Sprintf("/proc/%d/io", pid), "write_bytes")
+		a.OutputBytes += sumField(fmt.Sprintf("/proc/%d/io", pid), "wchar")
 	}
 	return a
 }
