@@ -36,14 +36,14 @@ type node struct {
 	fences [][]shard.ID
 }
 
-func onNode(t *testing.T, test func(n *node, ctx context.Context)) {
+func onNode(t *testing.T, test func(n *node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		placement, err := shard.NewMap(shards, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		test(&node{t: t, placement: placement}, confirmed.Begin(t.Context()))
+		test(&node{t: t, placement: placement})
 	})
 }
 
@@ -92,7 +92,8 @@ func (n *node) shardOf(name string) shard.ID {
 }
 
 func TestARequestConfirmsEachShardOnce(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		n.read(ctx, nil, 1, 2)
 		n.read(ctx, nil, 2, 1)
 		n.read(ctx, nil, 2, 3)
@@ -101,7 +102,8 @@ func TestARequestConfirmsEachShardOnce(t *testing.T) {
 }
 
 func TestWhatIsConfirmedAgain(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		f := func(ctx context.Context, want ...shard.ID) {
 			n.t.Helper()
 			n.read(ctx, nil, 1, 2)
@@ -124,7 +126,8 @@ func TestWhatIsConfirmedAgain(t *testing.T) {
 }
 
 func TestAFailureConfirmsNothing(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		n.noQuorum = []shard.ID{1}
 		n.read(ctx, errNoQuorum, 1)
 		n.read(ctx, errNoQuorum, 1)
@@ -136,7 +139,8 @@ func TestAFailureConfirmsNothing(t *testing.T) {
 }
 
 func TestConcurrentReadsWaitForEachOther(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		began := time.Now()
 		var reads sync.WaitGroup
 		for _, ids := range [][]shard.ID{{1, 2}, {2}, {2, 3}} {
@@ -154,7 +158,8 @@ func TestConcurrentReadsWaitForEachOther(t *testing.T) {
 }
 
 func TestACanceledReadFailsNoOther(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		first, cancel := context.WithCancel(ctx)
 		var reads sync.WaitGroup
 		reads.Go(func() { n.read(first, context.Canceled, 1) })
@@ -169,7 +174,8 @@ func TestACanceledReadFailsNoOther(t *testing.T) {
 
 // TestARunningConfirmationIsForgotten has one that began before a write, and ends after it.
 func TestARunningConfirmationIsForgotten(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
+		ctx := confirmed.Begin(n.t.Context())
 		var reads sync.WaitGroup
 		reads.Go(func() { n.read(ctx, nil, 1) })
 		synctest.Wait()
@@ -181,13 +187,13 @@ func TestARunningConfirmationIsForgotten(t *testing.T) {
 }
 
 func TestExpectedShardsAreConfirmedTogether(t *testing.T) {
-	onNode(t, func(n *node, ctx context.Context) {
+	onNode(t, func(n *node) {
 		a, b := n.shardOf("cpu"), n.shardOf("disk")
 		if a == b {
 			n.t.Fatal("the metrics share a shard")
 		}
 		begin := func() context.Context {
-			ctx := confirmed.Begin(ctx)
+			ctx := confirmed.Begin(n.t.Context())
 			confirmed.Expect(ctx, []string{"cpu", "", "disk"})
 			return ctx
 		}

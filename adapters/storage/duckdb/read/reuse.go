@@ -58,7 +58,7 @@ func (w *pushdownReceiver) plan(s *Reader, part *samplesPart) {
 	if !hasSteps && !w.query.HasMiddles(part.selector) {
 		return
 	}
-	spanMin := int64(longSpanMin)
+	spanMin := longSpanMin
 	if hasSteps {
 		spanMin = stepsSpanMin
 	}
