@@ -2,17 +2,11 @@ package faults
 
 import (
 	"context"
-	"errors"
-	"net/http"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
-	"time"
-
-	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
 // phase is a part of a node's life in which faults are injected.
@@ -156,42 +150,4 @@ func (r *rig) loseNodes(ctx context.Context) error {
 		return err
 	}
 	return r.run(ctx, load(s.onlyBackup()))
-}
-
-// lengthenLog appends more entries than a replica retains for its peers, and than a truncation deletes one by one.
-func (r *rig) lengthenLog(ctx context.Context) error {
-	const entries = 140
-	appendEntry := func(r *rig, ctx context.Context) error {
-		return r.request(ctx, http.MethodPost, "/metrics", `{"metric_name":"filler","value":1}`)
-	}
-	return r.run(ctx, slices.Repeat([]step{retry(appendEntry)}, entries)...)
-}
-
-// leaveFollowerBehind kills a node, and has the others truncate the entries that it lacks.
-func (r *rig) leaveFollowerBehind(ctx context.Context) error {
-	// A leader retains its log until two seconds after its election and after the follower's last message.
-	awaitAbsence := func(_ *rig, ctx context.Context) error { return fleet.Pause(ctx, 4*time.Second) }
-	flushOthers := retry(func(r *rig, ctx context.Context) error {
-		if err := r.flush(ctx); err != nil && !strings.Contains(err.Error(), `"nodes":["`+follower+`"]`) {
-			return err
-		}
-		return nil
-	})
-	r.fleet.Node(follower).Kill()
-	return r.run(ctx, (*rig).lengthenLog, retry(write(lateBatch)), awaitAbsence, flushOthers, retry(write(loggedBatch)))
-}
-
-// truncateLog flushes, and waits for the table that the Raft log writes some seconds after its truncation.
-func (r *rig) truncateLog(ctx context.Context) error {
-	tables := func() []string {
-		paths, _ := filepath.Glob(filepath.Join(r.first().Dir, "raftlog", "*.sst"))
-		return paths
-	}
-	before := tables()
-	return r.run(ctx, (*rig).flush, retry(func(*rig, context.Context) error {
-		if slices.Equal(tables(), before) {
-			return errors.New("the Raft log has no new table")
-		}
-		return nil
-	}))
 }
