@@ -10,9 +10,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
-// poolsKeepBuffers is false under the race detector, where sync.Pool drops a quarter of them.
-func poolsKeepBuffers() bool { return !tier.HasRaceDetector() }
-
 func TestComputedArgumentsAreBounded(t *testing.T) {
 	f := func(text, want string) {
 		t.Helper()
@@ -22,7 +19,8 @@ func TestComputedArgumentsAreBounded(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 		}
-		if !strings.Contains(got, want) || len(got) > 4<<10 || (allocated > 48<<20 && poolsKeepBuffers()) {
+		// Under the race detector, sync.Pool drops a quarter of its buffers.
+		if !strings.Contains(got, want) || len(got) > 4<<10 || (allocated > 48<<20 && !tier.HasRaceDetector()) {
 			t.Errorf("%.100s: %.200s in %d bytes after %d MiB, want %q", text, got, len(got), allocated>>20, want)
 		}
 	}
