@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/logging"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -146,6 +147,7 @@ func TestTokensAreReloaded(t *testing.T) {
 // TestFilesWithProblems breaks files of a running node. It keeps their previous content, and /health reports the
 // problem until they are fixed.
 func TestFilesWithProblems(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	tokens := write(t, "grafana read grafana-token\n")
 	root := writeInPublicDir(t, "first-root-token\n")

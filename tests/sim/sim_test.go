@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -130,6 +131,7 @@ func TestDeterminism(t *testing.T) {
 
 // TestMutants gives the runs a defect, which some seed must find.
 func TestMutants(t *testing.T) {
+	tier.Slow(t)
 	for mutant, seedsMax := range map[Mutant]uint64{
 		AckBeforeSync: 100, NoDedup: 100, CommitBehindApplied: 300, AckOnPropose: 100,
 		MachineNotCut: 200, TruncateUnflushed: 200, StaleReads: 200, ReusedID: 200,

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const examples = `package example
@@ -20,6 +22,7 @@ func TestPanics(t *testing.T) { go panic("out of range"); select {} }
 `
 
 func TestSummaryOfGoTest(t *testing.T) {
+	tier.Slow(t)
 	file := filepath.Join(t.TempDir(), "example_test.go")
 	f := func(source, tests string, wantPass bool, want string) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const sealedDays, daySamples = 3, 2000
@@ -47,6 +48,7 @@ func sealedHistory(t *testing.T) (directory, head string) {
 }
 
 func TestSalvageOfSealedFiles(t *testing.T) {
+	tier.Slow(t)
 	const all = (sealedDays + 1) * daySamples
 	replace := func(head, table, column string) {
 		must(t, os.Rename(damaged(t, head, table, column), head))
