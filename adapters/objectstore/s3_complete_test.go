@@ -11,7 +11,9 @@ import (
 )
 
 // withStallTimeout returns a store whose service has faults.
-func withStallTimeout(t *testing.T, timeout time.Duration, faults ...s3test.Fault) (outbound.ObjectStore, *s3test.Server) {
+func withStallTimeout(
+	t *testing.T, timeout time.Duration, faults ...s3test.Fault,
+) (outbound.ObjectStore, *s3test.Server) {
 	t.Helper()
 	server := s3test.Start(t)
 	for _, f := range faults {

@@ -1,6 +1,9 @@
 package releases
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // permitted is a difference between a release and today's program, with the reason why it is right.
 type permitted struct {
@@ -21,7 +24,7 @@ const listsDeltas = `body.metrics was ` +
 	`"remote_written","zipped"]`
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
-var allowed = append(ratesOfWholeWindows(), []permitted{
+var allowed = slices.Concat(ratesOfWholeWindows(), textsOfPlans(), []permitted{
 	{
 		"301cb36",
 		"GET /aggregate?metric=cpu_usage&agg=p95&approx=1",
@@ -36,10 +39,41 @@ var allowed = append(ratesOfWholeWindows(), []permitted{
 	{"078e8c6", "POST /api/v1/otlp/v1/metrics", "body.partialSuccess", "deltas are stored, not rejected"},
 	{"078e8c6", "$ ls", listsDeltas, "so their metric is listed"},
 	{"b49fa00", "postgres> SELECT time::date AS day, time::text", "body.rows[0][1]", "a timestamptz has its offset"},
-}...)
+})
 
 // allowedResults lists the differences in the results of TestStatements, which CHANGELOG.md names too.
-var allowedResults []permitted
+var allowedResults = func() (list []permitted) {
+	for _, d := range []struct{ statement, overHTTP, onThePort, reason string }{
+		{"SELECT local_time('2027-01-01 05:30'", "body.rows", "body.rows", "Manitoba and Cuba have kept summer time"},
+		{"SELECT stddev(value) AS a, var_pop", "body.rows", "body.rows[0][2]", "the last digits of corr"},
+		{"SELECT stddev(value) AS a, var_pop", "body.rows", "body.rows[0][3]", "and of regr_slope"},
+		{"SELECT approx_count_distinct(value)", "body.rows", "body.rows[0][0]", "it is an approximation"},
+		{"SUMMARIZE cpu", "body.rows[1]", "body.rows[1][4]", "so is approx_unique"},
+		{"SUMMARIZE cpu", "body.rows[2]", "body.rows[2][4]", "so is approx_unique"},
+	} {
+		list = append(list, permitted{"de795123", httpMark + d.statement, d.overHTTP, d.reason},
+			permitted{"de795123", postgresMark + d.statement, d.onThePort, d.reason})
+	}
+	return append(list, permitted{
+		"de795123",
+		httpMark + "SELECT abs((3 + 4) / 2)",
+		`body.columns[2] was "c decimal(18, 0)", is "c decimal(19, 0)"`,
+		"a sum of decimals gets a further digit instead of overflowing",
+	})
+}()
+
+// textsOfPlans returns the releases whose EXPLAIN had DuckDB's earlier layout.
+func textsOfPlans() (list []permitted) {
+	for release := range strings.FieldsSeq("5060d31 b49fa00 135d3516 cb5d82e3 34d7c841 a1cfe700 e503ac19 de795123") {
+		list = append(list, permitted{
+			release,
+			"POST /sql\nEXPLAIN SELECT max(value)",
+			"body[1].explain_value",
+			"the text of a plan is for people",
+		})
+	}
+	return list
+}
 
 // ratesOfWholeWindows returns the corrected rate of the releases that divided by a window's whole width.
 func ratesOfWholeWindows() (list []permitted) {

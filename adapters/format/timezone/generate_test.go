@@ -105,6 +105,9 @@ func withAbbreviations(t *testing.T, zone string, offsets []transition) (best []
 				local = localType{offset, strings.TrimSuffix(number, "00")}
 				differences++
 			}
+			if zone == "MET" { // Zone files now have Brussels' abbreviations there, but imports have accepted these.
+				local.abbreviation = strings.Replace(local.abbreviation, "CE", "ME", 1)
+			}
 			named = append(named, transition{local, at})
 		}
 		if differences < fewest {

@@ -18,7 +18,8 @@ import (
 const aggregateFunction = "aggregate"
 
 // aggregateTable is the table function behind aggregate(). Its argument is a row of alternating names and values,
-// since DuckDB wants to know all named parameters in advance, and those for tags have any name.
+// since DuckDB wants to know all named parameters in advance, and those for tags have any name. A second
+// argument numbers the calls.
 const aggregateTable = "aggregate_table"
 
 // The columns that aggregate() has with windows, besides columnTime.
@@ -45,7 +46,7 @@ func (r *run) replaceAggregateCalls(parsed node) (node, error) {
 	for i, item := range items {
 		call := item.child(keyFunction)
 		arguments := nodes(call.list(keyChildren))
-		sql, err := aggregateCall(arguments)
+		sql, err := aggregateCall(arguments, i)
 		if err != nil {
 			return nil, at(fault.From(err), item.text(position))
 		}
@@ -76,7 +77,7 @@ var errAggregateUsage = fault.New(fault.Invalid, CodeInvalid, "aggregate() takes
 	"as in aggregate('cpu_usage', agg := 'max', every := '1h')")
 
 // aggregateCall returns the call of aggregateTable for the arguments of aggregate(), which it has as $1, $2 and so on.
-func aggregateCall(arguments []node) (sql string, err error) {
+func aggregateCall(arguments []node, number int) (sql string, err error) {
 	if len(arguments) == 0 {
 		return "", errAggregateUsage
 	}
@@ -92,7 +93,7 @@ func aggregateCall(arguments []node) (sql string, err error) {
 		}
 		pairs[i] = quoteString(cmp.Or(name, "metric")) + ", $" + strconv.Itoa(i+1)
 	}
-	return aggregateTable + "(row(" + strings.Join(pairs, ", ") + "))", nil
+	return aggregateTable + "(row(" + strings.Join(pairs, ", ") + "), " + strconv.Itoa(number) + ")", nil
 }
 
 // bindAggregate has the nodes compute a call of aggregate(), and caches the result.
@@ -119,6 +120,7 @@ func (r *run) bindAggregate(arguments []mapping.Value) (*table, error) {
 		r.warn(warning)
 	}
 	t := heldTable(r.aggregateColumns(response.Layout), response.Series)
+	t.kind, t.zone = aggregateFunction, parameters.Get("timezone")
 	r.aggregates[query] = t
 	r.steps = append(r.steps, aggregateStep(query, t.rows))
 	return t, nil

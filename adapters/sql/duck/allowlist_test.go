@@ -36,12 +36,14 @@ const isTable = "function_type IN ('table', 'table_macro')"
 // TestEveryFunctionIsReviewed compares functions.txt with the catalog of the embedded DuckDB.
 func TestEveryFunctionIsReviewed(t *testing.T) {
 	i := openForTest(t)
-	outside := []string{"unnest", "unlist"} // DuckDB also accepts these as values, but not in its catalog
+	// DuckDB also accepts the first two as values, but not in its catalog. A statement defines the last if it needs it.
+	outside := []string{"unnest", "unlist", "local_time"}
 	known := map[listEntry]bool{}
 	for kind, names := range map[string][]string{
 		kindTable: i.lines(t, "function_name", "duckdb_functions() WHERE "+isTable),
 		kindValue: append(i.lines(t, "function_name",
-			"duckdb_functions() WHERE function_type <> 'pragma' AND NOT "+isTable), outside...),
+			"duckdb_functions() WHERE function_type <> 'pragma' AND function_name NOT LIKE '% %' AND NOT "+isTable),
+			outside...),
 		kindView: i.lines(t, "view_name", "duckdb_views() WHERE internal"),
 	} {
 		for _, name := range names {
@@ -203,7 +205,7 @@ func TestFunctionsAreClassified(t *testing.T) {
 	named := func(condition string) map[string]bool {
 		return setOf(strings.Join(i.lines(t, "function_name", "duckdb_functions() WHERE "+condition), " "))
 	}
-	if diff := cmp.Diff(named("function_type = 'aggregate'"), aggregateFunctions); diff != "" {
+	if diff := cmp.Diff(named("function_type IN ('aggregate', 'window')"), aggregateFunctions); diff != "" {
 		t.Errorf("aggregateFunctions (-want +got):\n%s", diff)
 	}
 	want, macros := named("stability = 'VOLATILE'"), map[string][]node{}

@@ -61,7 +61,43 @@ func arrowSchema(options unsafe.Pointer, result *mapping.Result) (*arrow.Schema,
 		unsafe.Pointer(&schema))); err != nil {
 		return nil, err
 	}
-	return cdata.ImportCArrowSchema(&schema)
+	imported, err := cdata.ImportCArrowSchema(&schema)
+	if err != nil {
+		return nil, err
+	}
+	fields := imported.Fields()
+	for c := range fields {
+		fields[c].Type = withUnnamedRows(fields[c].Type, mapping.LogicalType{Ptr: types[c]})
+	}
+	return arrow.NewSchema(fields, new(imported.Metadata())), nil
+}
+
+// withUnnamedRows removes the names that DuckDB gives to the fields of a row such as (1, 2), whose type is kind.
+func withUnnamedRows(t arrow.DataType, kind mapping.LogicalType) arrow.DataType {
+	convert := func(field arrow.Field, part mapping.LogicalType) arrow.Field {
+		defer mapping.DestroyLogicalType(&part)
+		field.Type = withUnnamedRows(field.Type, part)
+		return field
+	}
+	switch t := t.(type) {
+	case *arrow.MapType:
+		return arrow.MapOf(t.KeyType(), convert(t.ItemField(), mapping.MapTypeValueType(kind)).Type)
+	case *arrow.ListType:
+		return arrow.ListOfField(convert(t.ElemField(), mapping.ListTypeChildType(kind)))
+	case *arrow.FixedSizeListType:
+		return arrow.FixedSizeListOfField(t.Len(), convert(t.ElemField(), mapping.ArrayTypeChildType(kind)))
+	case *arrow.StructType:
+		if mapping.GetTypeId(kind) != mapping.TypeStruct {
+			return t
+		}
+		fields := t.Fields()
+		for i := range fields {
+			fields[i] = convert(fields[i], mapping.StructTypeChildType(kind, mapping.IdxT(i)))
+			fields[i].Name = mapping.StructTypeChildName(kind, mapping.IdxT(i))
+		}
+		return arrow.StructOf(fields...)
+	}
+	return t
 }
 
 func writeBatch(w *ipc.Writer, options unsafe.Pointer, schema *arrow.Schema, chunk mapping.DataChunk) error {

@@ -2,6 +2,7 @@ package duck
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
@@ -9,13 +10,14 @@ import (
 // Database is a DuckDB instance that runs one statement after another. Nothing of one is left for the next.
 type Database struct {
 	*instance
-	options Options
-	current *run // whose tables the table functions return; nil between statements
+	options   Options
+	templates map[string]node // see renderer
+	current   *run            // whose tables the table functions return; nil between statements
 }
 
 // Open performs all setup that does not depend on a statement.
 func Open(o Options) (*Database, error) {
-	d := &Database{options: o}
+	d := &Database{options: o, templates: map[string]node{}}
 	return d, d.open()
 }
 
@@ -26,15 +28,19 @@ func (d *Database) open() (err error) {
 	return d.defineTableFunctions()
 }
 
-// resetSQL restores the global settings that a statement may change, and replaces the catalog that has its views,
-// macros and types. DuckDB does not detach the catalog that is in use.
-const resetSQL = `SET threads = 1; RESET default_null_order; RESET disabled_optimizers;
-	ATTACH ':memory:' AS interim; USE interim; DETACH memory; ATTACH ':memory:' AS memory; USE memory; DETACH interim`
+// replaceCatalog replaces the catalog that has a statement's views, macros and types. DuckDB does not detach the catalog
+// that is in use.
+const replaceCatalog = `ATTACH ':memory:' AS interim; USE interim; DETACH memory; ATTACH ':memory:' AS memory;
+USE memory; DETACH interim`
 
 // reset removes all that a statement has left. Its tasks, session settings and random seed end with its connection.
 func (d *Database) reset() error {
-	err := errors.Join(d.exec(resetSQL), d.reconnect())
-	d.current = nil
+	var err error
+	if len(d.undo) > 0 {
+		err = d.exec(strings.Join(d.undo, "; "))
+	}
+	err = errors.Join(err, d.reconnect())
+	d.current, d.undo = nil, nil
 	if err == nil {
 		return nil
 	}
@@ -42,11 +48,20 @@ func (d *Database) reset() error {
 	return d.open()
 }
 
-// reconnect replaces the connection, if any, and prepares an empty catalog for a statement.
+// change runs a statement whose effect outlasts the connection, and notes the one with which reset ends that.
+func (i *instance) change(sql, undo string) error {
+	i.undo = appendNew(i.undo, undo)
+	return i.exec(sql)
+}
+
+// create runs statements that add to the catalog.
+func (i *instance) create(sql string) error { return i.change(sql, replaceCatalog) }
+
+// reconnect replaces the connection, if any.
 func (i *instance) reconnect() error {
 	mapping.Disconnect(&i.conn)
 	if mapping.Connect(i.db, &i.conn) == mapping.StateError {
 		return errors.New("connect to duckdb")
 	}
-	return i.exec("SET errors_as_json = true; " + localTime)
+	return nil
 }

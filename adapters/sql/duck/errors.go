@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -31,9 +30,7 @@ func engineError(sql, text string) *fault.Error {
 	if at := strings.IndexByte(text, '{'); at >= 0 {
 		_ = json.Unmarshal([]byte(text[at:]), &r) // text remains the message if it is not JSON
 	}
-	if bytes, err := strconv.Atoi(r.Position); err == nil && r.Type != "Parser" && bytes <= len(sql) {
-		r.Position = strconv.Itoa(utf8.RuneCountInString(sql[:bytes])) // the parser counts characters
-	}
+	r.Position = characterAt(sql, r.Position)
 	switch {
 	case r.Type == "Out of Memory", strings.Contains(r.Message, "std::bad_alloc"):
 		return statement.ErrTooLarge
@@ -51,11 +48,17 @@ func engineError(sql, text string) *fault.Error {
 	message, _, _ := strings.Cut(r.Message, "\nCandidate")
 	message, _, _ = strings.Cut(message, "\n\nLINE")
 	message = strings.TrimSpace(strings.ReplaceAll(message, "\n", " "))
+	if raised := raisedError.FindStringSubmatch(message); raised != nil {
+		message = raised[1]
+	}
 	if textAsNumber.MatchString(message) {
 		message += hintTagsAreText
 	}
 	return at(fault.New(fault.Invalid, CodeInvalid, message), r.Position)
 }
+
+// raisedError finds the message of the macro pg_error.
+var raisedError = regexp.MustCompile("^Could not convert string '\x01(.*)' to BOOL")
 
 // textAsNumber matches the errors of comparing a column of strings with a number.
 var textAsNumber = regexp.MustCompile(`^Could not convert string .* to (INT\d+|DOUBLE|DECIMAL\S*) when casting from|` +

@@ -115,7 +115,7 @@ func (p *planner) estimate(in row, n node) estimate {
 		return e.asTime(timeUnits[e.constantType()])
 	case "CASE_EXPR": // by which a subquery checks that it has one row
 		if len(n.list(keyCaseChecks)) == 1 && n.item(keyCaseChecks, 0).child(keyThenExpr).text(keyName) == "error" {
-			return p.estimate(in, n.child("else_expr"))
+			return p.estimate(in, n.child(keyElseExpr))
 		}
 	case "OPERATOR_CAST":
 		return p.cast(p.estimate(in, n.child(keyChild)), typeOf(n.child(keyChild)), typeOf(n))

@@ -29,15 +29,17 @@ import (
 // tableFunction is a function in FROM whose rows come from Go.
 type tableFunction struct {
 	db         *Database
+	name       string
 	parameters []mapping.Type
 	// bind returns the table for the arguments of a call. DuckDB binds a call several times.
 	bind func(r *run, arguments []mapping.Value) (*table, error)
 }
 
-// A function such as samples_2 returns the table of the current statement whose index is its argument. Plans show only
+// A function such as samples_2 returns the table of the current statement whose index is its argument. EXPLAIN shows only
 // its name, which has the kind of the table and its position. Later tables share the name of position namesMax.
 const (
 	kindSamples = "samples"
+	kindPromQL  = "promql"
 	namesMax    = 8
 )
 
@@ -59,7 +61,7 @@ func (d *Database) defineTableFunctions() error {
 			}
 		}
 	}
-	anyRow := []mapping.Type{mapping.TypeAny}
+	anyRow := []mapping.Type{mapping.TypeAny, mapping.TypeInteger}
 	return errors.Join(
 		d.define(aggregateTable, &tableFunction{db: d, parameters: anyRow, bind: (*run).bindAggregate}),
 		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*run).bindPromQL}),
@@ -82,11 +84,12 @@ func (r *run) bindNumbered(arguments []mapping.Value) (*table, error) {
 // register creates a table macro without parameters that returns t, and returns its name.
 func (r *run) register(kind string, t *table) (name string, err error) {
 	name = fmt.Sprintf("%s_table_%d", kind, len(r.numbered))
-	return name, r.db.exec("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(kind, t))
+	return name, r.db.create("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(kind, t))
 }
 
 // define registers a table function with DuckDB.
 func (d *Database) define(name string, function *tableFunction) error {
+	function.name = name
 	f := mapping.CreateTableFunction()
 	defer mapping.DestroyTableFunction(&f)
 	mapping.TableFunctionSetName(f, name)
@@ -137,11 +140,9 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 		mapping.BindSetError(info, f.db.current.fail(err))
 		return
 	}
+	f.db.current.recordCall(f, arguments, t)
 	for _, c := range t.columns {
-		if c.kind == mapping.TypeTimestamp && f.db.current.instants && c.name != columnLocalStart {
-			c.kind = mapping.TypeTimestampTZ
-		}
-		kind := mapping.CreateLogicalType(c.kind)
+		kind := mapping.CreateLogicalType(f.db.current.kindOf(c))
 		mapping.BindAddResultColumn(info, c.name, kind)
 		mapping.DestroyLogicalType(&kind)
 	}

@@ -3,7 +3,7 @@
 //
 // Open returns a Database, and Database.Run takes these steps:
 //
-//  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go).
+//  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go, tree.go).
 //  2. rejectCalls rejects functions that do more than compute values (allowlist.go, functions.txt).
 //  3. makeTables creates a view for each metric that the statement names (run.go), and bind replaces parameters by
 //     constants (parameters.go).
@@ -57,8 +57,12 @@ func (i *instance) setClock(sql string, now time.Time) error {
 		return nil
 	}
 	text := quoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
+	onlyNow := !mayReadClock.MatchString(strings.ReplaceAll(sql, "now()", ""))
 	for name, of := range clocks {
-		if err := i.exec("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
+		if onlyNow && name != "now" {
+			continue
+		}
+		if err := i.create("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
 			")"); err != nil {
 			return err
 		}
@@ -70,31 +74,43 @@ func (i *instance) setClock(sql string, now time.Time) error {
 // statement that needs more memory fails.
 func (o Options) config() map[string]string {
 	return map[string]string{
-		"threads":                      "1", // until startWorkers
-		"memory_limit":                 strconv.FormatInt(o.MemoryBytesMax, 10) + "B",
-		"temp_directory":               "",
-		"autoinstall_known_extensions": "false",
-		"autoload_known_extensions":    "false",
-		"allow_community_extensions":   "false",
+		"threads":                       "1", // until startWorkers
+		"async_threads":                 "0", // for files, by default four for each CPU
+		"storage_compatibility_version": treeFormat,
+		"memory_limit":                  strconv.FormatInt(o.MemoryBytesMax, 10) + "B",
+		"temp_directory":                "",
+		"autoinstall_known_extensions":  "false",
+		"autoload_known_extensions":     "false",
+		"allow_community_extensions":    "false",
 	}
 }
 
 // settings returns the statements that set the remaining options, which need an open instance or a certain order.
 func (o Options) settings() []string {
-	return []string{
-		"SET GLOBAL TimeZone = 'UTC'",
-		"SET allow_persistent_secrets = false",
-		"SET allowed_paths = [" + quoteString(o.Output) + "]",
-		"SET enable_external_access = false",
-		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers', 'TimeZone', 'errors_as_json']",
-		"SET lock_configuration = true",
+	var former []string
+	for name, value := range formerSettings {
+		former = append(former, "SET GLOBAL "+name+" = "+value)
 	}
+	return append(former,
+		"SET GLOBAL TimeZone = 'UTC'",
+		"SET GLOBAL errors_as_json = true",
+		"SET GLOBAL delim_join_as_cte = false", // planner.go and lineage.go read correlated subqueries as joins
+		"SET allow_extension_repositories = 'forbidden'",
+		"SET allow_persistent_secrets = false",
+		"SET allowed_paths = ["+quoteString(o.Output)+"]",
+		"SET enable_external_access = false",
+		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers', 'TimeZone', "+
+			"'max_streaming_buffer_size']",
+		"SET lock_configuration = true",
+	)
 }
 
 // instance is a DuckDB database with one connection.
 type instance struct {
-	db   mapping.Database
-	conn mapping.Connection
+	db     mapping.Database
+	conn   mapping.Connection
+	parser parser
+	undo   []string // see change
 }
 
 func open(o Options) (*instance, error) {
@@ -123,7 +139,7 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(i.registerTimeCasts(), i.registerSums()); err != nil {
+	if err := errors.Join(i.registerTimeCasts(), i.registerSums(), i.parser.open(i.db)); err != nil {
 		i.close()
 		return nil, err
 	}
@@ -131,6 +147,7 @@ func open(o Options) (*instance, error) {
 }
 
 func (i *instance) close() {
+	i.parser.close()
 	mapping.Disconnect(&i.conn)
 	mapping.Close(&i.db)
 }
@@ -148,20 +165,26 @@ func (i *instance) query(sql string) (text string, some bool, err error) {
 	if mapping.Query(i.conn, sql, &result) == mapping.StateError {
 		return "", false, engineError(sql, mapping.ResultError(&result))
 	}
-	chunk := mapping.FetchChunk(result)
+	text, some = lastString(&result)
+	return text, some, nil
+}
+
+// lastString returns the string in the last column of the first row of a result, if there is one.
+func lastString(result *mapping.Result) (text string, some bool) {
+	chunk := mapping.FetchChunk(*result)
 	if chunk.Ptr == nil {
-		return "", false, nil
+		return "", false
 	}
 	defer mapping.DestroyDataChunk(&chunk)
-	last := mapping.ColumnCount(&result) - 1
+	last := mapping.ColumnCount(result) - 1
 	vector := mapping.DataChunkGetVector(chunk, last)
-	if mapping.ColumnType(&result, last) != mapping.TypeVarchar || mapping.DataChunkGetSize(chunk) == 0 {
-		return "", false, nil
+	if mapping.ColumnType(result, last) != mapping.TypeVarchar || mapping.DataChunkGetSize(chunk) == 0 {
+		return "", false
 	}
 	if valid := mapping.VectorGetValidity(vector); valid != nil && !mapping.ValidityRowIsValid(valid, 0) {
-		return "", false, nil
+		return "", false
 	}
-	return strings.Clone(mapping.StringTData((*mapping.StringT)(mapping.VectorGetData(vector)))), true, nil
+	return strings.Clone(mapping.StringTData((*mapping.StringT)(mapping.VectorGetData(vector)))), true
 }
 
 // describe returns the columns of a statement's result, without running it.
@@ -172,10 +195,11 @@ func (i *instance) describe(sql string) (columns []column, err error) {
 		return nil, engineError(sql, mapping.PrepareError(prepared))
 	}
 	for c := range mapping.PreparedStatementColumnCount(prepared) {
+		kind := mapping.PreparedStatementColumnLogicalType(prepared, c)
 		columns = append(columns, column{
-			name: mapping.PreparedStatementColumnName(prepared, c),
-			kind: mapping.PreparedStatementColumnType(prepared, c),
+			name: mapping.PreparedStatementColumnName(prepared, c), kind: mapping.GetTypeId(kind), json: jsonOf(kind),
 		})
+		mapping.DestroyLogicalType(&kind)
 	}
 	return columns, nil
 }

@@ -1,12 +1,11 @@
 package duck
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/duckdb/duckdb-go/v2/mapping"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -33,42 +32,6 @@ type lineage struct {
 const warningNoPlan = "this statement could not be analyzed: sum and avg may have rounding errors, local times may " +
 	"end in Z, and AT TIME ZONE may shift the wrong way; use fsum, favg and strftime(local_time(time, 'zone'), format)"
 
-// planPrefix makes a statement the input of a table function. There its plan refers to columns by table index and keeps
-// their offsets in the text. The spaces keep these apart from offsets in the definitions of macros.
-var planPrefix = strings.Repeat(" ", 4096) + "FROM summary((SELECT 1 FROM ("
-
-// plan returns the bound, unoptimized plan of a statement.
-func (i *instance) plan(sql string) (node, error) {
-	found, err := i.queryTree("json_serialize_plan(" + quoteString(planPrefix+sql+"\n)))") +
-		", optimize := false, skip_null := true, skip_empty := true)")
-	if err != nil {
-		return nil, err
-	}
-	plan := found.item(keyPlans, 0).item(keyChildren, 0).item(keyChildren, 0).item(keyChildren, 0)
-	if plan == nil {
-		return nil, errors.New(found.text(keyErrorMessage))
-	}
-	return plan, nil
-}
-
-// plan returns the plan of r.sql, whose tree is parsed. The binder gives a select item the offset of its number or
-// alias in GROUP BY, so plan restores the item's own.
-func (r *run) plan(parsed node) (node, error) {
-	plan, err := r.db.plan(r.sql)
-	items := groupedItems(parsed)
-	if len(items) == 0 {
-		return plan, err
-	}
-	plan.walk(func(op node) {
-		for _, group := range nodes(op.list(keyGroups)) {
-			if at, moved := items[offsetOf(group)]; moved {
-				group[keyQueryLocation] = json.Number(strconv.Itoa(len(planPrefix) + at))
-			}
-		}
-	})
-	return plan, err
-}
-
 // trace sets the lineage of r.sql, whose tree is parsed, if anything depends on it.
 func (r *run) trace(parsed node) {
 	r.lineage = newLineage()
@@ -86,7 +49,7 @@ func (r *run) trace(parsed node) {
 	if len(parsed.find(comparesLocalWithOffset)) > 0 {
 		r.warn(warningLocalBound)
 	}
-	plan, err := r.plan(parsed)
+	plan, err := r.plan(r.sql, parsed, affectsTimes)
 	if err != nil { // if the statement is invalid, running it reports why
 		r.warn(warningNoPlan)
 		return
@@ -102,6 +65,11 @@ func (r *run) trace(parsed node) {
 		r.warn("a function over COLUMNS has arguments of different kinds, so sums may have rounding errors and " +
 			"AT TIME ZONE may shift the wrong way; call it for each column")
 	}
+}
+
+// affectsTimes reports whether the origin of a time depends on an expression in a way that its value does not show.
+func affectsTimes(n node) bool {
+	return convertsZone(n) || castsTo(n, plainTimestamps...) || epochUnits[n.text(keyFunctionName)] > 0
 }
 
 func newLineage() *lineage {
@@ -120,7 +88,12 @@ func (r *run) traceGenerator(call node) {
 	if err != nil {
 		return
 	}
-	plan, err := r.db.plan("SELECT " + sql + " FROM " + sql)
+	sql = "SELECT " + sql + " FROM " + sql
+	parsed, err := r.db.parse(sql)
+	if err != nil {
+		return
+	}
+	plan, err := r.plan(sql, parsed, affectsTimes)
 	if err != nil {
 		return
 	}
@@ -190,16 +163,16 @@ func (l *lineage) inputs(op node) (inputs [][]origin) {
 
 // tableFunction returns the columns that a plan reads from a table function.
 func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin) {
-	name := get.text(keyName)
-	hasSamples := strings.HasPrefix(name, "samples_") || strings.HasPrefix(name, "promql_")
+	name, t := get.text(keyName), tableOf(get)
+	hasSamples := t.kind == kindSamples || t.kind == kindPromQL
 	for _, c := range nodes(get.list(keyColumnIndexes)) {
 		from := originAt(arguments, 0) | l.generators[generatorKey(get)]
 		switch i := c.number(keyIndex); {
 		case hasSamples && i == 0:
 			from = fromUTC
-		case isWindowBound(get, i) && slices.Index(get.list("names"), any(columnLocalStart)) == i:
+		case isWindowBound(t, i) && t.columns[i].name == columnLocalStart:
 			from = fromLocal
-		case isWindowBound(get, i):
+		case isWindowBound(t, i):
 			from = l.boundsOf(get)
 		case name != "generate_series" && len(arguments) == 0:
 			from |= fromFloat | fromBigint
@@ -209,14 +182,11 @@ func (l *lineage) tableFunction(get node, arguments []origin) (columns []origin)
 	return columns
 }
 
-// isWindowBound reports whether a column of a table function is a time of aggregate().
-func isWindowBound(get node, column int) bool {
-	return get.text(keyName) == aggregateTable && column >= 0 &&
-		strings.HasPrefix(get.item("returned_types", column).text(keyID), "TIMESTAMP")
+// isWindowBound reports whether a column of a table is a time of aggregate().
+func isWindowBound(t *table, column int) bool {
+	return t.kind == aggregateFunction && column >= 0 && column < len(t.columns) &&
+		t.columns[column].kind == mapping.TypeTimestamp
 }
-
-// offsetOf returns the byte offset of an expression of the plan in the statement. It is negative inside a macro.
-func offsetOf(expression node) int { return expression.number(keyQueryLocation) - len(planPrefix) }
 
 // mark records whether the call from which an expression of the plan was bound must be replaced.
 func (l *lineage) mark(expression node, replace bool) {
@@ -312,7 +282,7 @@ func spelling(expression node) string {
 	var parts []any
 	expression.walk(func(n node) {
 		path := n.list(keyColumnNames)
-		parts = append(parts, n.text(keyType), n[keyID], n[keyName], n[keyFunctionName], n[keyValue],
+		parts = append(parts, n.text(keyType), n[keyID], n["type_name"], n[keyFunctionName], n[keyValue],
 			path[max(0, len(path)-1):])
 	})
 	return strings.ToLower(fmt.Sprint(parts))

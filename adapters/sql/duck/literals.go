@@ -15,7 +15,7 @@ func (r *run) typeLiterals(original node) (node, error) {
 	if !original.has(typePivot) && len(original.find(needsCasts)) == 0 {
 		return original, nil
 	}
-	want, err := r.db.describe(r.sql)
+	want, err := r.describe(r.sql)
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
@@ -67,7 +67,7 @@ func missingCasts(n node) []missingCast {
 		if isVariable(like) && (isVariable(value) || stringOf(value) != "") {
 			return []missingCast{{value: value, like: like}}
 		}
-	case "COMPARE_IN", "COMPARE_NOT_IN":
+	case "COMPARE_IN":
 		return fieldCasts(nodes(n.list(keyChildren)))
 	case "COMPARE_EQUAL", "COMPARE_NOTEQUAL", "COMPARE_DISTINCT_FROM", "COMPARE_NOT_DISTINCT_FROM":
 		return fieldCasts([]node{n.child(keyLeft), n.child(keyRight)})

@@ -28,6 +28,7 @@ func TestPivotComparesValues(t *testing.T) {
 	}
 	f("time IN ($t, NULL)", "1970-01-01T02:00:01+02:00\n20.0")
 	f("time IN (TIMESTAMPTZ $t AS x)", "x\n20.0")
+	f("time IN (TIMESTAMP $t AS x)", "x\n20.0")
 	f("time IN (TIMESTAMP '1970-01-01 00:00:01+00')", "1970-01-01 00:00:01\n20.0")
 	f("date_trunc('day', time) IN (DATE '1970-01-01')", "1970-01-01\n60.0")
 	f("(time AT TIME ZONE 'Asia/Tokyo') IN ('1970-01-01T09:00:01' AS x)", "x\n20.0")
@@ -44,7 +45,7 @@ func TestPivotComparesValues(t *testing.T) {
 	}
 	f("time IN ("+strings.Join(many, ", ")+")", "x\n20.0")
 
-	for _, value := range []string{"TIMESTAMP " + secondOne, secondOne + "::TIMESTAMP", "'yesterday'"} {
+	for _, value := range []string{"'yesterday'"} {
 		_, err := run(t, newSource(), "PIVOT mem ON time IN ("+value+") USING sum(value)", statement.CSV)
 		if err == nil || fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), "PIVOT") {
 			t.Errorf("%s: %v, want it rejected", value, err)

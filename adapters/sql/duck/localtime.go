@@ -12,8 +12,16 @@ import (
 )
 
 // localTime defines a macro that converts a UTC time to the local time of a zone.
-const localTime = "CREATE MACRO local_time(moment, zone) AS CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT " +
-	"TIME ZONE zone"
+const localTime = "CREATE MACRO IF NOT EXISTS local_time(moment, zone) AS " +
+	"CAST(moment AS TIMESTAMP) AT TIME ZONE 'UTC' AT TIME ZONE zone"
+
+// defineLocalTime defines the macro if a statement names it or another zone, for which later steps call it.
+func (r *run) defineLocalTime(parsed node) error {
+	if !parsed.contains(func(n node) bool { return convertsZone(n) || n.text(keyFunctionName) == "date_trunc/3" }) {
+		return nil
+	}
+	return r.db.create(localTime)
+}
 
 // atTimeZone is the function to which DuckDB parses AT TIME ZONE. Its first argument is the zone.
 const atTimeZone = "timezone"
@@ -77,16 +85,16 @@ func (r *run) adoptLocalTimes(parsed node, conversions []node) (node, error) {
 		call[keyFunctionName] = "local_time"
 		slices.Reverse(call.list(keyChildren))
 	}
-	sql, positions, err := r.renderer.statement(parsed)
+	rendered, err := r.renderer.statement(parsed)
 	if err != nil {
 		return nil, err
 	}
-	want, errOriginal := r.db.describe(r.sql)
-	got, err := r.db.describe(sql)
+	want, errOriginal := r.describe(r.sql)
+	got, err := r.describe(rendered.sql)
 	if err := errors.Join(errOriginal, err); err != nil {
 		return nil, err
 	}
-	r.setSQL(sql, positions, got, want)
+	r.setSQL(rendered, got, want)
 	return r.parseAgain()
 }
 
@@ -104,23 +112,31 @@ func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 	return local
 }
 
-// formatLocalTimes returns a select list over the result that formats its local times, or "" if it has none. COPY has
-// one format for all timestamps, which ends in Z.
-func (r *run) formatLocalTimes() (string, error) {
-	if !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
+// formatColumns returns a select list over the result that formats what COPY would write in another way, or "" if there
+// is nothing. COPY has one format for all timestamps, which ends in Z.
+func (r *run) formatColumns(format statement.Format) (string, error) {
+	if format != statement.JSON && !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
 		return "", nil
 	}
-	columns, err := r.db.describe(r.sql)
+	columns, err := r.describe(r.sql)
 	if err != nil {
 		return "", r.withClientPosition(err, "")
 	}
-	items := make([]string, len(columns))
+	items, changed := make([]string, len(columns)), false
 	for i, c := range columns {
 		value := fmt.Sprint("#", i+1)
-		if r.holdsLocalTimes(i, c.kind) {
+		switch {
+		case r.holdsLocalTimes(i, c.kind):
 			value = "strftime(" + value + ", " + quoteString(strings.TrimSuffix(timestamps, "Z")) + ")"
+			changed = true
+		case format == statement.JSON && c.json != "":
+			value = strings.ReplaceAll(c.json, valueMark, value)
+			changed = true
 		}
 		items[i] = value + " AS " + quoteName(c.name)
+	}
+	if !changed {
+		return "", nil
 	}
 	return strings.Join(items, ", "), nil
 }

@@ -19,12 +19,13 @@ var aggregateFunctions = setOf(`any_value approx_count_distinct approx_quantile 
 	percent_rank product quantile quantile_cont quantile_disc rank rank_dense regr_avgx regr_avgy regr_count
 	regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy reservoir_quantile row_number sem skewness stddev
 	stddev_pop stddev_samp string_agg sum sum_no_overflow sumkahan var_pop var_samp variance
-	compensated_avg compensated_merge compensated_sum`)
+	combine_aggr decimal_average lttb variant_group_object compensated_avg compensated_merge compensated_sum`)
 
 // opaque are the functions that are volatile, and the macros that hide such a function or an aggregate.
 var opaque = setOf(`current_connection_id current_query current_query_id current_transaction_id currval error
 	gen_random_uuid geomean geometric_mean json_group_array json_group_object json_group_structure nextval pg_sleep
-	random setseed sleep_ms stats uuid uuidv4 uuidv7 wavg weighted_avg write_log`)
+	random setseed sleep_ms stats uuid uuidv4 uuidv7 wavg weighted_avg write_log
+	assert_true setval variant_group_array vector_type`)
 
 func setOf(names string) map[string]bool {
 	set := map[string]bool{}

@@ -35,6 +35,7 @@ var timeTypes = map[mapping.Type]struct{ name, format string }{
 	mapping.TypeTimestamp:   {"timestamp", timestampFormat},
 	mapping.TypeTimestampS:  {"timestamp", timestampFormat},
 	mapping.TypeTimestampMS: {"timestamp", timestampFormat},
+	mapping.TypeTimestampNS: {"timestamp", timestampFormat},
 	mapping.TypeDate:        {"date", "(YYYY-MM-DD)"},
 	mapping.TypeTime:        {"time", "(HH:MM:SS[.US][±HH[:MM]])"},
 }
@@ -116,7 +117,10 @@ func canonicalTime(text string, kind mapping.Type) string {
 func parseTime(text string, kind mapping.Type) (int64, error) {
 	canonical := canonicalTime(text, kind)
 	written, valid := defaultCast(canonical, kind)
-	if !valid {
+	if name := zoneName.FindStringSubmatch(
+		canonical,
+	); !valid ||
+		(name != nil && !sameName(name[1], zoneUTC) && kind != mapping.TypeDate) {
 		return 0, invalidTime(text, kind)
 	}
 	if !offsetEnd.MatchString(canonical) {
@@ -136,6 +140,8 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 		return written - offset/second, nil
 	case kind == mapping.TypeTimestampMS:
 		return written - offset/millisecond, nil
+	case kind == mapping.TypeTimestampNS:
+		return written - offset*1000, nil
 	case kind == mapping.TypeTime && offset != 0:
 		return ((written-offset)%day + day) % day, nil
 	case kind != mapping.TypeDate:
@@ -147,6 +153,9 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 	}
 	return written, nil
 }
+
+// zoneName matches the name of a zone after a time of day, which DuckDB's casts would ignore.
+var zoneName = regexp.MustCompile(`:[\d.]+ ([A-Za-z]\S*)\s*$`)
 
 // offsetEnd matches a time of day that is followed by an offset.
 var offsetEnd = regexp.MustCompile(`:[\d.]+[+-]\d`)
@@ -174,6 +183,8 @@ func defaultCast(text string, kind mapping.Type) (number int64, valid bool) {
 		return mapping.TimestampSMembers(new(mapping.GetTimestampS(cast))), true
 	case mapping.TypeTimestampMS:
 		return mapping.TimestampMSMembers(new(mapping.GetTimestampMS(cast))), true
+	case mapping.TypeTimestampNS:
+		return mapping.TimestampNSMembers(new(mapping.GetTimestampNS(cast))), true
 	case mapping.TypeTimestampTZ:
 		return mapping.TimestampMembers(new(mapping.GetTimestampTZ(cast))), true
 	case mapping.TypeDate:

@@ -1,14 +1,15 @@
 package duck
 
 import (
+	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -42,8 +43,9 @@ func nodes(list []any) (nodes []node) {
 
 // item returns an element of a list, or nil.
 func (n node) item(name string, i int) node {
-	if list := nodes(n.list(name)); i < len(list) {
-		return list[i]
+	if list := n.list(name); i < len(list) {
+		item, _ := list[i].(map[string]any)
+		return item
 	}
 	return nil
 }
@@ -91,10 +93,16 @@ func (n node) find(matches func(node) bool) (found []node) {
 	return found
 }
 
-// has reports whether n or a descendant has one of the types.
-func (n node) has(types ...string) (found bool) {
-	n.walk(func(part node) { found = found || slices.Contains(types, part.text(keyType)) })
+// contains reports whether n or a descendant matches.
+func (n node) contains(matches func(node) bool) (found bool) {
+	found = matches(n)
+	n.each(func(part node) { found = found || part.contains(matches) })
 	return found
+}
+
+// has reports whether n or a descendant has one of the types.
+func (n node) has(types ...string) bool {
+	return n.contains(func(part node) bool { return slices.Contains(types, part.text(keyType)) })
 }
 
 // clone returns a deep copy of a node or a list of nodes.
@@ -145,24 +153,12 @@ func eachIn(value any, visit func(node)) {
 
 var errMultipleStatements = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
 
-// queryTree returns the result of a call that serializes a statement as JSON.
-func (i *instance) queryTree(call string) (node, error) {
-	serialized, some, err := i.query("SELECT " + call + "::VARCHAR")
-	if err != nil {
-		return nil, err
-	}
-	if !some {
-		return nil, errors.New("a statement was not parsed")
-	}
-	if strings.HasPrefix(call, "json_serialize_plan") { // JSON lacks these constants, and a plan can do without them
-		for _, number := range []string{"Infinity", "-Infinity", "NaN"} {
-			serialized = strings.ReplaceAll(serialized, `"value":`+number, `"value":null`)
-		}
-	}
+// decodeTree decodes the JSON of a statement or a plan.
+func decodeTree(serialized string) (node, error) {
 	decoder := json.NewDecoder(strings.NewReader(serialized))
 	decoder.UseNumber() // some do not fit a float64
 	var parsed node
-	err = decoder.Decode(&parsed)
+	err := decoder.Decode(&parsed)
 	if err != nil && strings.Contains(serialized, "Infinity}") { // DuckDB writes that for 1e999, and JSON lacks it
 		return nil, fault.New(fault.Invalid, CodeInvalid, "a number is too large; for infinity write 'inf'::DOUBLE")
 	}
@@ -171,22 +167,29 @@ func (i *instance) queryTree(call string) (node, error) {
 
 // parse returns the syntax tree of text, which must be a single SELECT statement.
 func (i *instance) parse(text string) (node, error) {
-	parsed, err := i.queryTree("json_serialize_sql(" + quoteString(text) + ")")
+	serialized, err := i.parser.serialize.call(text)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := decodeTree(serialized)
 	if err != nil {
 		return nil, err
 	}
 	if failed, _ := parsed["error"].(bool); failed {
-		if parsed.text("error_type") == "not implemented" {
+		if kind := parsed.text(
+			"error_type",
+		); kind == "not implemented" ||
+			kind == "serialization" { // as for DELETE in WITH
 			return nil, notSelect(text)
 		}
 		message := parsed.text(keyErrorMessage) + argumentHint(text)
-		return nil, at(fault.New(fault.Invalid, CodeInvalid, message), parsed.text(position))
+		return nil, at(fault.New(fault.Invalid, CodeInvalid, message), characterAt(text, parsed.text(position)))
 	}
 	switch len(parsed.list(keyStatements)) {
 	case 0:
 		return nil, fault.New(fault.Invalid, CodeInvalid, "there is no statement; send a SELECT")
 	case 1:
-		return parsed, rejectDroppedOffsets(text, parsed)
+		return parsed, cmp.Or(readTree(text, parsed), i.describeInsteadOfShow(parsed))
 	}
 	return nil, errMultipleStatements
 }
@@ -231,6 +234,15 @@ func locate(n node, characters []int) {
 		n[position] = strconv.Itoa(characters[bytes])
 	}
 	n.each(func(child node) { locate(child, characters) })
+}
+
+// characterAt converts a byte offset in text to a position. It returns "" for anything else.
+func characterAt(text, offset string) string {
+	bytes, err := strconv.Atoi(offset)
+	if err != nil || bytes < 0 {
+		return ""
+	}
+	return strconv.Itoa(utf8.RuneCountInString(text[:min(bytes, len(text))]))
 }
 
 // charactersOf returns, for each byte of text, how many characters begin before it.

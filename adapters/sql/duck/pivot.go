@@ -7,7 +7,6 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -58,11 +57,11 @@ func (r *run) pivotTypes(probe node) (types [][]string, err error) {
 			expression.replaceWith(wrapped)
 		}
 	}
-	sql, _, err := r.renderer.statement(probe)
+	rendered, err := r.renderer.statement(probe)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := r.db.plan(sql)
+	plan, err := r.boundPlan(rendered.sql)
 	plan.walk(func(n node) {
 		if kind := fields[n.text("first")]; kind != nil {
 			*kind = scalarType(n.child("second"))
@@ -88,17 +87,17 @@ func scalarType(kind node) string {
 // respell converts the values of an entry to these types, unless that rounds them. Its column keeps its name.
 func (r *run) respell(entry node, kinds []string) error {
 	var names []string
-	values := entry.list("values")
+	values := pivotValues(entry, len(kinds))
+	if values == nil {
+		return nil
+	}
 	for i := range min(len(values), len(kinds)) {
-		literal, err := r.renderer.parseExpression("''")
+		sql, err := r.renderer.expression(values[i])
 		if err != nil {
 			return err
 		}
-		respelled := literal.child(keyValue)
-		literal[keyValue] = values[i]
-		sql, err := r.renderer.expression(literal)
-		if err != nil {
-			return err
+		if values[i].text(keyClass) == typeColumn { // a name stands for its text
+			sql = quoteString(lastName(values[i]))
 		}
 		name, _, err := r.db.query("SELECT coalesce((" + sql + ")::VARCHAR, 'NULL')")
 		if err != nil {
@@ -117,38 +116,14 @@ func (r *run) respell(entry node, kinds []string) error {
 			return fault.New(fault.Invalid, CodeInvalid, "a value of PIVOT: "+fault.From(err).Message())
 		}
 		if equal {
-			respelled[keyValue] = text
-			values[i] = map[string]any(respelled)
+			respelled, err := r.renderer.parseExpression(quoteString(text))
+			if err != nil {
+				return err
+			}
+			values[i].replaceWith(respelled)
 		}
 	}
 	entry[keyAlias] = cmp.Or(entry.text(keyAlias), strings.Join(names, "_"))
-	return nil
-}
-
-var zonelessTypes = setOf("TIMESTAMP TIMESTAMP_S TIMESTAMP_SEC TIMESTAMP_MS DATE TIME")
-
-// rejectDroppedOffsets rejects a value of PIVOT such as TIMESTAMP '…+02:00'. DuckDB's parser evaluates its cast and
-// ignores the offset, so the string is in the text but not in the tree.
-func rejectDroppedOffsets(text string, parsed node) error {
-	if !pivotKeyword.MatchString(text) {
-		return nil
-	}
-	kept, evaluated := map[string]int{}, false
-	parsed.walk(func(n node) {
-		kept[n.text(keyValue)]++
-		evaluated = evaluated || zonelessTypes[n.child(keyType).text(keyID)]
-	})
-	for token := range pgsql.Tokens(text) {
-		literal := strings.Trim(token.Text, "Ee'$")
-		kept[literal]--
-		if !evaluated || kept[literal] >= 0 || !offsetEnd.MatchString(literal) {
-			continue
-		}
-		written, _ := defaultCast(literal, mapping.TypeTime)
-		if utc, err := parseTime(literal, mapping.TypeTime); err == nil && utc != written {
-			return fault.Newf(fault.Invalid, CodeInvalid,
-				"PIVOT ignores the UTC offset in a value with a type; write only the string %s", quoteString(literal))
-		}
-	}
+	entry.child(keyStarExpr)[keyAlias] = entry[keyAlias]
 	return nil
 }

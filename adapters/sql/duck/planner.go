@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // planner finds the samples that can affect a statement's result, in DuckDB's optimized plan. DuckDB still evaluates
@@ -158,7 +157,7 @@ func (p *planner) children(op node) (left, right row) {
 }
 
 func (p *planner) get(op node) row {
-	isMetric := strings.HasPrefix(op.text(keyName), kindSamples+"_")
+	isMetric := tableOf(op).kind == kindSamples
 	if len(op.list(keyChildren))+len(op.list("projection_ids")) > 0 && !isMetric {
 		return nil
 	}
@@ -166,7 +165,7 @@ func (p *planner) get(op node) row {
 	if !isMetric {
 		return columns
 	}
-	f := &reference{selection: everything, table: p.run.numbered[op.item(keyParameters, 0).number(keyValue)]}
+	f := &reference{selection: everything, table: tableOf(op)}
 	p.references = append(p.references, f)
 	for i, c := range nodes(op.list(keyColumnIndexes)) {
 		if index := c.number(keyIndex); index >= 0 && index < len(f.table.columns) {

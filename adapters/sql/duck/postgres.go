@@ -27,28 +27,26 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
+	readOverlaps(parsed)
 	r.written = written{sql: r.sql, tree: parsed.clone(), rounded: map[string]bool{}}
 	r.parameterCount = countParameters(parsed)
 	dropDatabaseNames(parsed)
 	t := &translation{run: r, start: start, withNames: withNames(parsed)}
 	for _, step := range []func(node) error{
 		t.foldTableNames, t.resolveSpellings, t.foldEmpty, t.resolveImplicitNames, t.markWholeRows, t.expressions,
-		t.joinWitnesses, r.db.rejectCalls, r.defineMacros, t.catalog,
+		r.keepMeaning, t.joinWitnesses, r.db.rejectCalls, r.defineMacros, t.catalog,
 	} {
 		if err := step(parsed); err != nil {
 			return nil, err
 		}
 	}
-	if reflect.DeepEqual(parsed, r.written.tree) && len(parsed.find(isUnlocated)) == 0 {
+	switch {
+	case parsed[mustRender] != nil, !reflect.DeepEqual(parsed, t.onlyNamed):
+		return r.replace(parsed)
+	case reflect.DeepEqual(parsed, r.written.tree):
 		return parsed, nil
 	}
-	return r.replace(parsed)
-}
-
-// isUnlocated reports whether n is a literal such as timestamp '…', which gets an offset once it is written as a cast.
-func isUnlocated(n node) bool {
-	return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && stringOf(n.child(keyChild)) != "" &&
-		n.number(keyQueryLocation) < 0
+	return r.replaceUnlessOnlyNamed(parsed, r.written.tree.clone())
 }
 
 // beginPostgres applies the settings of the dialect and of the session.
@@ -58,11 +56,13 @@ func (r *run) beginPostgres(start wire.Start) error {
 	r.instants = true
 	r.macros = map[string]bool{}
 	r.renderer.numeric = typeNumeric
-	sql := "SET default_null_order = 'nulls_last_on_asc_first_on_desc'; CREATE TYPE " + typeNumeric + " AS DOUBLE"
-	if r.zone == zoneUTC {
-		return r.db.exec(sql)
+	err := cmp.Or(
+		r.db.change("SET default_null_order = 'nulls_last_on_asc_first_on_desc'", "RESET default_null_order"),
+		r.db.create("CREATE TYPE "+typeNumeric+" AS DOUBLE"))
+	if err != nil || r.zone == zoneUTC {
+		return err
 	}
-	return cmp.Or(r.db.exec(sql+"; SET SESSION TimeZone = "+quoteString(r.zone)), r.defineMacro("local_time"))
+	return cmp.Or(r.db.exec("SET SESSION TimeZone = "+quoteString(r.zone)), r.defineMacro("local_time"))
 }
 
 // translation is the state of translating a tree from PostgreSQL's dialect.
@@ -70,6 +70,7 @@ type translation struct {
 	*run
 	start     wire.Start
 	withNames map[string]bool // which hide catalog tables
+	onlyNamed node            // the statement with the names of its columns, if nothing else had changed by then
 	witnesses int             // how many joinWitnesses has to add
 }
 
@@ -84,10 +85,7 @@ func wrap(n node, sql string) {
 // rewriteEach replaces expressions, innermost first, and then applies their wrappers. replacementOf returns "" for an
 // expression that stays, or else SQL in which $n is an argument. Columns keep their names.
 func (r *run) rewriteEach(parsed node, replacementOf func(node) (sql string, arguments []node)) error {
-	err := r.keepNames(parsed, func(n node) bool {
-		sql, _ := replacementOf(n)
-		return sql != "" || (n[wrapper] != nil && !isSeries(n)) // the name of a series includes its unnest
-	})
+	err := r.keepNames(parsed, isRewritten(replacementOf))
 	for _, n := range slices.Backward(parsed.find(func(n node) bool { return n[keyClass] != nil })) {
 		apply := func(sql string, arguments []node) {
 			if sql == "" || err != nil {
@@ -105,6 +103,14 @@ func (r *run) rewriteEach(parsed node, replacementOf func(node) (sql string, arg
 		apply(around, []node{n})
 	}
 	return err
+}
+
+// isRewritten returns the test for the expressions whose columns rewriteEach names.
+func isRewritten(replacementOf func(node) (string, []node)) func(node) bool {
+	return func(n node) bool {
+		sql, _ := replacementOf(n)
+		return sql != "" || (n[wrapper] != nil && !isSeries(n)) // the name of a series includes its unnest
+	}
 }
 
 // numbered returns a list with format for each of arguments, in which $ becomes $1, $2 and so on.

@@ -80,7 +80,7 @@ func (t *translation) defineTable(function string, item node) error {
 	if err != nil {
 		return err
 	}
-	return t.db.exec("CREATE MACRO " + function + " AS TABLE " + sql)
+	return t.db.create("CREATE MACRO " + function + " AS TABLE " + sql)
 }
 
 // requiredItems returns the items of a FROM clause that have a part in each of its rows, and the join conditions that

@@ -5,13 +5,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // written is a statement before the translation of its tree.
 //
-// DuckDB names a column after its expression, and spells the type of a cast in one way when it parses SQL and in another
-// when it renders a tree. Programs rely on these names, so a fixed set of expressions has the rendered spelling, and all
-// others have the parser's, whatever is translated.
+// Programs rely on the generated names of columns, so a fixed set of expressions has the style asRendered, and all others
+// have asWritten or asReparsed, whatever is translated.
 type written struct {
 	sql     string
 	tree    node
@@ -21,15 +21,12 @@ type written struct {
 
 var (
 	renderedFunctions = setOf(
-		`~* !~* regexp_full_match array_lower array_upper current_schemas current_setting format_type
+		`regexp_full_match array_lower array_upper current_schemas current_setting format_type
 		parse_ident pg_database_size pg_encoding_to_char pg_get_expr pg_get_userbyid pg_size_pretty pg_table_size
 		quote_ident sign version`,
 	)
 	renderedWithDivisions = setOf("/ round trunc sum avg")
 
-	quotedType = regexp.MustCompile(
-		` AS (DOUBLE|DATE|BLOB|TINYINT|HUGEINT|U[A-Z]+|TIME[A-Z]*(?:_[A-Z]+| WITH TIME ZONE))([)\[])`)
-	decimalType = regexp.MustCompile(`DECIMAL\(\d+,`)
 	limitedType = regexp.MustCompile(quoteName(typeLimitedText) + `(\(\d+\))`)
 )
 
@@ -47,7 +44,7 @@ func (w *written) record(call node) {
 func (w *written) hasRenderedName(n node) bool {
 	switch name, first, second := n.text(keyFunctionName), n.item(keyChildren, 0), n.item(keyChildren, 1); {
 	case isParameter(n), w.rounded[n.text(position)], renderedFunctions[name], w.divides && renderedWithDivisions[name],
-		castsTo(n, "REGCLASS", "REGTYPE"):
+		castsTo(n, "REGCLASS", "REGTYPE", typeRoundedInstant):
 		return true
 	case name == "round":
 		return hasCast(first, typeNumeric) || (second != nil && hasCast(first, "DOUBLE"))
@@ -62,53 +59,67 @@ func (w *written) hasRenderedName(n node) bool {
 	}
 }
 
-// restoreNames undoes what the translation has done to the generated names of a result's columns.
-func (r *run) restoreNames(columns []column) error {
+// restoreNames gives the generated names of a result's columns their styles. The translation has left them asRendered.
+func (r *run) restoreNames(columns []column) (err error) {
 	w := &r.written
-	isDouble := func(n node) bool { return valueType(n) == "DOUBLE" } // 1e3 is rendered as a cast
-	namesCast := func(c column) bool { return strings.Contains(c.name, "CAST(") }
-	if w.tree == nil || (!slices.ContainsFunc(columns, namesCast) && len(w.tree.find(isDouble)) == 0) {
-		return nil
+	spell := func(item node, s style, limited string) string {
+		name, errName := r.renderer.nameOf(item, w.sql, s)
+		err = cmp.Or(err, errName)
+		return limitedType.ReplaceAllString(name, limited)
 	}
-	limited := "VARCHAR"
-	// The translation may have dropped a call that is not allowed, which must not reach the binder.
-	if len(w.tree.find(w.rendersStatement)) == 0 && r.db.rejectCalls(w.tree) == nil {
-		parsed, err := r.db.describe(strings.ReplaceAll(w.sql, typeLimitedText, limited))
-		if err == nil && len(parsed) == len(columns) {
-			for i := range columns {
-				columns[i].name = parsed[i].name
-			}
-			return nil
-		}
-		limited += "$1"
-	}
-	var items []node
-	w.tree.walk(func(n node) { items = append(items, nodes(n.list(keySelectList))...) })
+	others := sync.OnceValues(r.styleOfOthers)
 	names := map[string]string{}
-	for _, item := range slices.DeleteFunc(items, func(n node) bool { return !isUnnamed(n) }) {
-		rendered, errName := r.renderer.name(item)
-		parsed, errSQL := r.renderer.expression(item)
-		if err := cmp.Or(errName, errSQL); err != nil {
-			return err
+	w.tree.walk(func(n node) {
+		for _, item := range nodes(n.list(keySelectList)) {
+			if !isUnnamed(item) || !item.contains(hasStyles) {
+				continue
+			}
+			current := spell(item, asRendered, "VARCHAR")
+			switch {
+			case !slices.ContainsFunc(columns, func(c column) bool { return c.name == current }),
+				item.contains(w.hasRenderedName):
+
+			case spell(item, asWritten, "$0") == spell(item, asReparsed, "VARCHAR"):
+				names[current] = spell(item, asWritten, "")
+			default:
+				s, limited := others()
+				names[current] = spell(item, s, limited)
+			}
 		}
-		rendered = limitedType.ReplaceAllString(rendered, "VARCHAR")
-		parsed = limitedType.ReplaceAllString(parsed, limited)
-		parsed = decimalType.ReplaceAllString(quotedType.ReplaceAllString(parsed, ` AS "$1"$2`), "$0 ")
-		if len(item.find(w.hasRenderedName)) > 0 {
-			names[parsed] = rendered
-		} else {
-			names[rendered] = parsed
-		}
-	}
+	})
 	for i, c := range columns {
 		columns[i].name = cmp.Or(names[c.name], c.name)
 	}
-	return nil
+	return err
 }
 
-// rendersStatement reports whether n gives the other columns the parser's names for the rendered statement, rather than
-// for the client's text.
+// hasStyles reports whether the styles differ for a part of an expression.
+func hasStyles(n node) bool {
+	class := n.text(keyClass)
+	return class == "CAST" || class == "LAMBDA" || (class == "CONSTANT" && !isInteger(n) && stringOf(n) == "")
+}
+
+// styleOfOthers returns the style of the columns without hasRenderedName, and the replacement for limitedType.
+func (r *run) styleOfOthers() (_ style, limited string) {
+	w := &r.written
+	// The translation may have dropped a call that is not allowed, which must not reach the binder.
+	if len(w.tree.find(w.rendersStatement)) > 0 || r.db.rejectCalls(w.tree) != nil {
+		return asReparsed, "VARCHAR"
+	}
+	if _, err := r.describe(strings.ReplaceAll(w.sql, typeLimitedText, "VARCHAR")); err != nil {
+		return asReparsed, "VARCHAR$1"
+	}
+	return asWritten, "VARCHAR$1"
+}
+
+// isTypedLiteral reports whether n is a literal such as timestamp '…'.
+func isTypedLiteral(n node) bool {
+	return castsTo(n, "TIMESTAMP", "DOUBLE", "FLOAT") && n.child(keyChild)[spanKey] != nil &&
+		stringOf(n.child(keyChild)) != ""
+}
+
+// rendersStatement reports whether n gives the other columns the style asReparsed.
 func (w *written) rendersStatement(n node) bool {
-	return w.hasRenderedName(n) || isSeries(n) || isUnlocated(n) ||
+	return w.hasRenderedName(n) || isSeries(n) || isTypedLiteral(n) ||
 		library().tables[new(translation).catalogName(n)] != ""
 }

@@ -2,16 +2,37 @@ package duck
 
 import (
 	"fmt"
+	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// expressions translates what does not depend on types.
+// expressions translates what does not depend on types, and gives the columns the names that restoreNames expects.
 func (t *translation) expressions(parsed node) error {
 	parsed.walk(t.markOperands)
-	return t.rewriteEach(parsed, t.replacementOf)
+	isUnchanged := reflect.DeepEqual(parsed, t.written.tree)
+	t.nameResults(parsed, t.sql, func(item node) style {
+		if item.contains(t.isNamedAsTranslated) && !item.contains(isRewritten(t.replacementOf)) {
+			return notYet
+		}
+		return asRendered
+	})
+	if isUnchanged {
+		t.onlyNamed = parsed.clone()
+	}
+	if err := t.rewriteEach(parsed, t.replacementOf); err != nil {
+		return err
+	}
+	t.nameResults(parsed, t.sql, func(node) style { return asReparsed })
+	return nil
+}
+
+// isNamedAsTranslated reports whether the name of a column that contains n shows its translation.
+func (t *translation) isNamedAsTranslated(n node) bool {
+	return isSeries(n) || (n.text(keyFunctionName) == "->>" && strings.Contains(t.sql, operatorFieldText))
 }
 
 // The keys that mark the operands of //, which truncates only integers, and those that must be arrays.
@@ -62,20 +83,20 @@ func (t *translation) markCast(cast, operand node) {
 	if text := stringOf(operand); text != "" && castsTo(cast, "INTERVAL") {
 		operand.child(keyValue)[keyValue] = looseSign.ReplaceAllString(text, "$1$2$3")
 	}
-	switch to := cast.child(keyCastType).child(keyTypeInfo); {
+	switch to := cast.child(keyCastType); {
 	case castsTo(cast, "LIST"):
 		operand[arrayOperand] = true
 	case castsTo(cast, typeLimitedText):
 		cast[keyCastType] = map[string]any{keyID: "VARCHAR"}
-		wrap(cast, fmt.Sprintf("left($1, %d)", to.item(keyUserTypeModifiers, 0).number(keyValue)))
-	case castsTo(cast, typeInstant) && to.item(keyUserTypeModifiers, 0).number(keyValue) == 0:
+		wrap(cast, fmt.Sprintf("left($1, %d)", userTypeOf(to).modifier()))
+	case castsTo(cast, typeRoundedInstant):
 		cast[keyCastType] = map[string]any{keyID: typeInstant}
 		wrap(cast, "to_timestamp(round(epoch($1)))")
 	case castsTo(cast, "BIGINT") && castsTo(operand, "REGCLASS"):
 		wrap(operand, "pg_table_oid($1)")
 	case !isVariable(operand), isSeries(operand), isParameter(operand) && t.start.Format == statement.Schema:
 	case castsTo(cast, "DECIMAL"):
-		wrap(operand, fmt.Sprintf("pg_rounded($1, %d)", max(0, to.number(keyScale))))
+		wrap(operand, fmt.Sprintf("pg_rounded($1, %d)", max(0, to.child(keyTypeInfo).number(keyScale))))
 	case castsTo(cast, "TIME", "TIMESTAMP_S", "TIMESTAMP_SEC", "TIMESTAMP_MS", "TIMESTAMP_NS"):
 		wrap(operand, "pg_local($1)")
 	}
@@ -115,7 +136,7 @@ func markTableFunction(item, call node) {
 // replacementOf is the argument of rewriteEach.
 func (t *translation) replacementOf(n node) (sql string, arguments []node) {
 	operand := n.child(keyChild)
-	switch cast := "::" + strings.ToLower(n.child(keyCastType).child(keyTypeInfo).text(keyName)); {
+	switch cast := "::" + strings.ToLower(userTypeOf(n.child(keyCastType)).name); {
 	case n[respelled] != nil:
 		return n.text(respelled), nil
 	case n[countedInstead] != nil:
@@ -152,6 +173,9 @@ var sortsDistinct = setOf("string_agg array_agg")
 
 func (t *translation) replacementOfCall(n node) (sql string, arguments []node) {
 	name, arguments := strings.ToLower(n.text(keyFunctionName)), nodes(n.list(keyChildren))
+	if isCaseless(n) {
+		return callOf("~*", arguments[:2]...)
+	}
 	if name == "regexp_full_match" && t.isTilde(n) {
 		name = "~"
 	}
@@ -205,9 +229,20 @@ func collected(call node) (lists []node) {
 	return lists
 }
 
-// isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~. The call in !~ has no
-// location of its own.
+// isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~.
 func (t *translation) isTilde(call node) bool {
 	at := call.number(keyQueryLocation)
-	return at < 0 || at >= len(t.sql) || t.sql[at] == '~'
+	return beginsWith(t.sql, at, "~") || beginsWith(t.sql, at, "!")
+}
+
+// readOverlaps turns (a, b) OVERLAPS (c, d) into a call.
+func readOverlaps(parsed node) {
+	for _, n := range parsed.find(func(n node) bool { return n.text(keyFunctionName) == operatorOverlaps }) {
+		n[keyChildren] = slices.Concat(
+			n.item(keyChildren, 0).list(keyChildren),
+			n.item(keyChildren, 1).list(keyChildren),
+		)
+		n[keyFunctionName], n[keyIsOperator] = "overlaps", false
+		parsed[mustRender] = true
+	}
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 )
 
 // Where an outer join finds no row, PostgreSQL's whole row is NULL. DuckDB's is a struct of NULLs, like that of a row
@@ -110,7 +108,7 @@ func (t *translation) markRowsOfItem(item, query node, s rowScope) []rowSource {
 
 // markCountOfRows gives count(o.*) an argument that is NULL where PostgreSQL's whole row is.
 func (t *translation) markCountOfRows(call node, s rowScope) {
-	table := t.countedTable(call)
+	table := countedTable(call)
 	source, _ := s.find(table)
 	columns, isDistinct := "*COLUMNS("+quoteName(table)+".*)", call[keyDistinct] == true
 	switch {
@@ -133,26 +131,12 @@ func isScalarTable(item node) bool {
 		item.text("with_ordinality") != "WITH_ORDINALITY"
 }
 
-// countedTable returns the o of count(o.*). DuckDB's parser drops the argument, unless it follows DISTINCT.
-func (t *translation) countedTable(call node) string {
-	name, at := call.text(keyFunctionName), call.number(keyQueryLocation)
-	if name != "count" && name != "count_star" {
-		return ""
-	}
-	if len(call.list(keyChildren)) > 0 || at < 0 || at >= len(t.sql) {
+// countedTable returns the o of count(o.*) and count(DISTINCT o.*).
+func countedTable(call node) string {
+	if call.text(keyFunctionName) == "count" && call[countedRows] == nil {
 		return call.item(keyChildren, 0).text(keyRelationName)
 	}
-	var tokens tokenList // up to the closing bracket
-	for token := range pgsql.Tokens(t.sql[at:]) {
-		if token.Is(")") {
-			break
-		}
-		tokens = append(tokens, token)
-	}
-	if star := len(tokens) - 1; tokens.has(star-1, ".", "*") {
-		return tokens[star-2].Value()
-	}
-	return ""
+	return call.text(countedRows)
 }
 
 // countOfRows returns the replacement for count(o.*), with the same filter and window.

@@ -71,12 +71,16 @@ func findKinds(parsed, plan node) *operandKinds {
 		}
 	})
 	k.operator(plan)
-	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "INTERVAL") }) {
-		if at := cast.number(keyQueryLocation); k.kinds[at] != "" { // interval '…' shares its offset with its string
-			k.kinds[at] = "interval"
-		}
-	}
 	return k
+}
+
+// kindOf returns the kind of an expression of the statement. A macro may fold a literal, which the plan then lacks.
+func (k *operandKinds) kindOf(n node) string {
+	kind := k.kinds[n.number(keyQueryLocation)]
+	if kind == "" && !isVariable(n) {
+		return kindOf(valueType(n), 0)
+	}
+	return kind
 }
 
 // record returns the origin of an expression of the plan, and records its kind and those of its operands.
@@ -110,6 +114,13 @@ var (
 	selectingParts = setOf("orders order_bys partitions when_expr filter filter_expr")
 	floatCarriers  = setOf("DOUBLE FLOAT HUGEINT LIST STRUCT")
 )
+
+// decidesKind reports whether an expression gives a number an origin that its value does not show.
+func decidesKind(n node) bool {
+	name := n.text(keyFunctionName)
+	return castsTo(n, "DOUBLE", "FLOAT") || floatFunctions[name] || floatOfIntegers[name] || integerFunctions[name] ||
+		name == "epoch" || name == "date_part"
+}
 
 func (k *operandKinds) numberOrigin(n node) origin {
 	binding := n.child(keyBinding)

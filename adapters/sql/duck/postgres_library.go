@@ -87,7 +87,7 @@ func (r *run) defineMacro(name string) error {
 	if err != nil {
 		return err
 	}
-	return r.db.exec("CREATE OR REPLACE MACRO " + quoteName(name) + sql)
+	return r.db.create("CREATE OR REPLACE MACRO " + quoteName(name) + sql)
 }
 
 // dependency matches the calls and the placeholders in the library's SQL.

@@ -19,13 +19,13 @@ func (r *run) supplyMissing(parsed node) (node, error) {
 	if len(parsed.find(mayBeMissing)) == 0 {
 		return parsed, nil
 	}
-	_, rejection := r.db.describe(r.sql)
+	_, rejection := r.describe(r.sql)
 	var chosen []node
 	if e, is := errors.AsType[*fault.Error](rejection); is && rejectedCall.MatchString(e.Message()) {
 		call, characters := rejectedCall.FindStringSubmatch(e.Message()), charactersOf(r.sql)
 		kinds := joined(strings.Split(call[2], ", "), func(duckType string) string { return kindOf(duckType, 0) })
 		decide(parsed, mayBeMissing, func(n node) (signature string, bound bool) {
-			return call[1] + "(" + kinds + ")", characters[max(0, n.number(keyQueryLocation))] == PositionOf(e)-1
+			return call[1] + "(" + kinds + ")", characters[max(0, startOf(n))] == PositionOf(e)-1
 		}, func(n node, signature string) {
 			if isMacro(signature) {
 				n[overload] = signature

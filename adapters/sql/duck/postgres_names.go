@@ -39,7 +39,7 @@ func outputName(item node) string {
 	switch {
 	case item.text(keyAlias) != "":
 		return item.text(keyAlias)
-	case castsTo(item, "DATE") && item.number(keyQueryLocation) < 0: // date(time)
+	case item[writtenAsCall] == true:
 		return "date"
 	case item.text(keyClass) == "CAST":
 		return outputName(item.child(keyChild))
@@ -54,8 +54,8 @@ func isUnnamed(item node) bool { return item.text(keyAlias) == "" && item.text(k
 // resolveImplicitNames lets a statement refer to count(*) as count. The columns of its result keep DuckDB's names.
 func (t *translation) resolveImplicitNames(parsed node) error {
 	top := parsed.top()
-	for top.child(keyLeft) != nil {
-		top = top.child(keyLeft)
+	for top.item(keyChildren, 0) != nil { // of a set operation
+		top = top.item(keyChildren, 0)
 	}
 	shown := nodes(top.list(keySelectList))
 	for _, query := range parsed.find(func(n node) bool { return n.text(keyType) == typeSelect }) {

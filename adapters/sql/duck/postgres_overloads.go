@@ -174,12 +174,12 @@ func (r *run) applyOverloadsAlone(expression node) {
 
 // markSignatures records the signatures of expressions, from the plan of r.sql.
 func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
-	plan, err := r.plan(parsed)
+	plan, err := r.plan(r.sql, parsed, func(n node) bool { return isTyped(n) || decidesKind(n) })
 	if err != nil && len(parsed.find(isDivision)) > 0 {
 		plan, err = r.planWithRemainders(parsed)
 	}
 	if err != nil {
-		if _, invalid := r.db.describe(r.sql); invalid != nil {
+		if _, invalid := r.describe(r.sql); invalid != nil {
 			return r.withClientPosition(invalid, "")
 		}
 		if parsed.has(typeShow) && len(parsed.find(isDivision)) == 0 { // DESCRIBE and SUMMARIZE may have no plan
@@ -205,20 +205,21 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 		case name == "sum" && k.small[first] == "BIGINT":
 			return sumOfWidened, true
 		}
-		kinds := joined(operands, func(n node) string { return k.kinds[n.number(keyQueryLocation)] })
+		kinds := joined(operands, k.kindOf)
 		return name + "(" + kinds + ")", k.kinds[first] != ""
 	}, func(n node, signature string) { n[overload] = signature })
 	return err
 }
 
 // planWithRemainders plans a statement that is valid only once a quotient is an integer, as in left(s, n / 2). It puts
-// % in the place of /, which has that type and keeps all offsets.
+// % in the place of /, which has that type.
 func (r *run) planWithRemainders(parsed node) (node, error) {
-	sql := []byte(r.sql)
-	for _, division := range parsed.find(isDivision) {
-		sql[max(0, division.number(keyQueryLocation))] = '%'
-	}
-	return r.db.plan(string(sql))
+	return r.planTree(parsed, func(probe node) error {
+		for _, division := range probe.find(isDivision) {
+			division[keyFunctionName] = "%"
+		}
+		return r.unfold(probe, func(n node) bool { return n.text(keyFunctionName) == "%" })
+	})
 }
 
 // macro is the key under which a call has the overload that replaces it.

@@ -11,7 +11,7 @@ func isRow(n node) bool { return n.text(keyFunctionName) == "row" && len(n.list(
 // rowOperators are the operators that PostgreSQL applies to the fields of rows. DuckDB compares rows as structs, in
 // which NULL is the greatest value.
 var rowOperators = map[string]string{
-	"COMPARE_EQUAL": "=", "COMPARE_IN": "=", "COMPARE_NOTEQUAL": "<>", "COMPARE_NOT_IN": "<>",
+	"COMPARE_EQUAL": "=", "COMPARE_IN": "=", "COMPARE_NOTEQUAL": "<>",
 	"COMPARE_LESSTHAN": "<", "COMPARE_LESSTHANOREQUALTO": "<=",
 	"COMPARE_GREATERTHAN": ">", "COMPARE_GREATERTHANOREQUALTO": ">=", "COMPARE_BETWEEN": ">=",
 	"OPERATOR_IS_NULL": "IS NULL", "OPERATOR_IS_NOT_NULL": "IS NOT NULL",

@@ -17,6 +17,12 @@ var postgresTypes = map[string]string{
 // typeLimitedText stands for varchar(n) and char(n), whose length DuckDB's parser drops.
 const typeLimitedText = "PG_VARCHAR"
 
+// typeRoundedInstant stands for timestamptz(0), which DuckDB's parser rejects.
+const typeRoundedInstant = "PG_TIMESTAMPTZ"
+
+// operatorOverlaps replaces OVERLAPS, which DuckDB's parser lacks.
+const operatorOverlaps = "@&"
+
 // Placeholders for the JSON operators that DuckDB's parser would misread or reject. It parses these as calls of a
 // function with the operator's name.
 const (
@@ -35,7 +41,8 @@ const (
 )
 
 var (
-	limitedTypes = setOf("varchar char character bpchar")
+	roundedInstant = strings.Fields("timestamp ( 0 ) with time zone")
+	limitedTypes   = setOf("varchar char character bpchar")
 	// bareAliases are keywords before which only DuckDB requires AS.
 	bareAliases = setOf(`value name time timestamp label type key position share range rows first last level percent
 		start current next data text index`)
@@ -90,6 +97,12 @@ func (l tokenList) translate(i int, brackets []int) string {
 		return postgresTypes[word]
 	case limitedTypes[word] && opens && l.isType(i, brackets) && !l.has(i+4, "["):
 		return typeLimitedText
+	case (word == "timestamptz" && l.has(i+1, "(", "0", ")")) || l.has(i, roundedInstant...):
+		return typeRoundedInstant
+	case l.has(i-4, roundedInstant...), l.has(i-5, roundedInstant...), l.has(i-6, roundedInstant...):
+		return ""
+	case word == "overlaps" && opens && l.has(i-1, ")"):
+		return " " + operatorOverlaps
 	case opens && (word == "to_jsonb" || strings.HasPrefix(word, "jsonb_")) && !isMacro(word):
 		return strings.Replace(word, "jsonb", "json", 1)
 	case (word == "any" || word == "all") && !l.has(i-2, "!") &&

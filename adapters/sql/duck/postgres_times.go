@@ -14,7 +14,7 @@ import (
 // castsTo reports whether n is a cast to a type with one of the names.
 func castsTo(n node, names ...string) bool {
 	to := n.child(keyCastType)
-	return slices.Contains(names, strings.ToUpper(cmp.Or(to.child(keyTypeInfo).text(keyName), to.text(keyID))))
+	return to != nil && slices.Contains(names, strings.ToUpper(cmp.Or(userTypeOf(to).name, to.text(keyID))))
 }
 
 // plainTimestamps are timestamp and its variants with a precision.
@@ -72,12 +72,16 @@ var mayReturnNanoseconds = setOf("make_timestamp_ns strptime try_strptime")
 
 // admitNanoseconds makes time a TIMESTAMP if a statement combines it with a TIMESTAMP_NS, which DuckDB rejects for a
 // TIMESTAMPTZ. In UTC, and without AT TIME ZONE, both types mean the same.
-func (r *run) admitNanoseconds(parsed node) {
+func (r *run) admitNanoseconds(parsed node) error {
 	isSource := func(n node) bool { return castsTo(n, "TIMESTAMP_NS") || mayReturnNanoseconds[n.text(keyFunctionName)] }
 	if r.zone == zoneUTC && len(parsed.find(isSource)) > 0 && len(parsed.find(isAtTimeZone)) == 0 {
-		_, err := r.db.describe(r.sql)
+		_, err := r.describe(r.sql)
 		r.instants = err == nil || !strings.Contains(err.Error(), "TIMESTAMP_NS")
 	}
+	if r.instants {
+		return nil
+	}
+	return r.defineViews(r.standInFor)
 }
 
 // isExtract reports whether a call of date_part was written as extract, which returns a numeric.
@@ -130,7 +134,7 @@ func markSeries(expressions []node) {
 	for _, n := range expressions {
 		if isSeries(n) {
 			wrap(n, "unnest($1)")
-		} else if n.text(keyClass) == "CAST" || n["is_operator"] == true {
+		} else if n.text(keyClass) == "CAST" || n[keyIsOperator] == true {
 			markSeries(append(nodes(n.list(keyChildren)), n.child(keyChild)))
 		}
 	}

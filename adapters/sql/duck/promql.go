@@ -33,9 +33,9 @@ func (r *run) definePromQL(parsed node) error {
 	r.labels = referencedNames(parsed)
 	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
 	if r.format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
-		r.results[statement.PromQL{}] = heldTable(columnsOf(nil), nil)
+		r.results[statement.PromQL{}] = &table{kind: kindPromQL, columns: columnsOf(nil)} // it is never read
 	}
-	return r.db.exec(promQLMacro)
+	return r.db.create(promQLMacro)
 }
 
 // bindPromQL evaluates a query and caches the result. The columns are known only from the result.
@@ -65,6 +65,7 @@ func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
 		return nil, statement.ErrTooWide
 	}
 	t := heldTable(r.columnsFor("promql()", slices.Sorted(maps.Keys(labels)), r.labels), response.Series)
+	t.kind = kindPromQL
 	r.results[query] = t
 	r.steps = append(r.steps, promQLStep(query, t.rows))
 	return t, nil
@@ -78,7 +79,7 @@ var missingColumn = regexp.MustCompile(
 // labels, and a statement that works must not fail when its query finds nothing. It returns the error that remains.
 func (r *run) widenEmptyResults() (err error) {
 	for range statement.TagsMax {
-		_, err = r.db.describe(r.sql)
+		_, err = r.describe(r.sql)
 		if err == nil {
 			return nil
 		}
@@ -90,6 +91,7 @@ func (r *run) widenEmptyResults() (err error) {
 		for _, t := range r.results {
 			if t.rows == 0 && !slices.ContainsFunc(t.columns, func(c column) bool { return sameName(c.name, name) }) {
 				t.columns, widened = append(t.columns, tagColumn(name)), true
+				clear(r.described)
 			}
 		}
 		if !widened {

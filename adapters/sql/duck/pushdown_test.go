@@ -55,7 +55,7 @@ func TestPushdownRequests(t *testing.T) {
 func TestBoundsAreTimestamps(t *testing.T) {
 	const text = "EXPLAIN FROM cpu WHERE now() > time AND time BETWEEN now() - INTERVAL 1 DAY AND to_timestamp(5)"
 	got, err := run(t, newSource(), text, statement.CSV)
-	if err != nil || !strings.Contains(got, "FILTER") || strings.Contains(got, "ZONE") {
+	if err != nil || !strings.Contains(got, "Filter") || strings.Contains(got, "ZONE") {
 		t.Errorf("%s%v, want a filter without time zones", got, err)
 	}
 }

@@ -29,15 +29,25 @@ func dropDatabaseNames(parsed node) {
 	})
 }
 
-// createViews makes a table function available under the name of its metric, in the schemas that a statement uses.
-func (i *instance) createViews(parsed node, name, call string) error {
-	view := quoteName(name) + " AS FROM " + call
-	sql := "CREATE VIEW " + view
+// viewSQL returns the statement that makes an item of a FROM clause available under a name.
+func viewSQL(name, item string) string {
+	return "CREATE OR REPLACE VIEW " + quoteName(name) + " AS FROM " + item
+}
+
+// createViews makes an item of a FROM clause available under the name of its metric, in the schemas that a statement
+// uses.
+func (i *instance) createViews(parsed node, name, item string) error {
+	sql := viewSQL(name, item)
 	isPublic := func(n node) bool { return sameName(n.text(keySchemaName), schemaPublic) }
 	if len(parsed.find(isPublic)) > 0 {
-		sql += "; CREATE SCHEMA IF NOT EXISTS " + schemaPublic + "; CREATE VIEW " + schemaPublic + "." + view
+		sql += "; CREATE SCHEMA IF NOT EXISTS " + schemaPublic + "; CREATE VIEW " + schemaPublic + "." + quoteName(
+			name,
+		) +
+			" AS FROM memory.main." + quoteName(
+			name,
+		)
 	}
-	return i.exec(sql)
+	return i.create(sql)
 }
 
 // columnPath returns the names of a column reference. If they begin with the qualified name of table, as in

@@ -16,20 +16,32 @@ var errNotRendered = errors.New("DuckDB does not reproduce the statement from it
 // renderer turns syntax trees into SQL, and short pieces of SQL into trees.
 type renderer struct {
 	instance  *instance
-	templates map[string]node // statements by their SQL
+	templates map[string]node // statements by their SQL, which later statements use again
 	numeric   string          // the type of a literal such as 1e3, if the dialect has another than DOUBLE
 }
 
+// These bound the templates that are kept.
+const (
+	templatesMax     = 128
+	templateBytesMax = 256
+)
+
 // template returns the tree of a statement, which the caller may change.
 func (r *renderer) template(sql string) (node, error) {
-	if r.templates[sql] == nil {
-		parsed, err := r.instance.parse(sql)
-		if err != nil {
-			return nil, fmt.Errorf("parse %q: %w", sql, err)
-		}
-		r.templates[sql] = parsed
+	if parsed := r.templates[sql]; parsed != nil {
+		return parsed.clone(), nil
 	}
-	return r.templates[sql].clone(), nil
+	parsed, err := r.instance.parse(sql)
+	if err != nil {
+		return nil, fmt.Errorf("parse %q: %w", sql, err)
+	}
+	if len(r.templates) == templatesMax {
+		clear(r.templates)
+	}
+	if len(sql) <= templateBytesMax {
+		r.templates[sql] = parsed.clone()
+	}
+	return parsed, nil
 }
 
 // parseExpression returns the tree of an expression, which the caller may change.
@@ -41,8 +53,8 @@ func (r *renderer) parseExpression(sql string) (node, error) {
 	return nodes(parsed.top().list(keySelectList))[0], nil
 }
 
-// name returns DuckDB's column name for an expression without an alias.
-func (r *renderer) name(expression node) (string, error) {
+// deserializeExpression returns DuckDB's SQL for an expression, without its alias.
+func (r *renderer) deserializeExpression(expression node) (string, error) {
 	const before = "SELECT "
 	parsed, err := r.template(before + "1")
 	if err != nil {
@@ -55,34 +67,54 @@ func (r *renderer) name(expression node) (string, error) {
 	return strings.TrimPrefix(sql, before), err
 }
 
+// deserializeTable returns DuckDB's SQL for an item of a FROM clause.
+func (r *renderer) deserializeTable(item node) (string, error) {
+	const before = "SELECT 1 FROM "
+	parsed, err := r.template(before + "t")
+	if err != nil {
+		return "", err
+	}
+	parsed.top()[keyFromTable] = map[string]any(item)
+	sql, err := r.deserialize(parsed)
+	return strings.TrimPrefix(sql, before), err
+}
+
 // expression returns the SQL of an expression.
 func (r *renderer) expression(expression node) (string, error) {
 	expression = expression.clone()
 	if err := r.castConstants(expression); err != nil {
 		return "", err
 	}
-	return r.name(expression)
+	return r.deserializeExpression(expression)
 }
 
-// statement returns the SQL of a statement, and a map from positions in it to positions in the client's statement.
-// DuckDB does not reproduce every tree, so the SQL is parsed again and compared. It modifies parsed.
-func (r *renderer) statement(parsed node) (sql string, positions map[string]string, err error) {
-	if err := cmp.Or(r.castConstants(parsed), r.replaceCrossJoins(parsed)); err != nil {
-		return "", nil, err
+// rendering is the SQL for a tree.
+type rendering struct {
+	sql       string
+	tree      node              // parsed from sql
+	positions map[string]string // from sql to the client's statement
+}
+
+// statement returns the SQL of a statement. DuckDB does not reproduce every tree, so the SQL is parsed again and
+// compared. It modifies parsed.
+func (r *renderer) statement(parsed node) (rendering, error) {
+	if err := r.castConstants(parsed); err != nil {
+		return rendering{}, err
 	}
-	if sql, err = r.deserializeJoins(parsed); err != nil {
-		return "", nil, err
+	sql, err := r.deserialize(parsed)
+	if err != nil {
+		return rendering{}, err
 	}
 	again, err := r.instance.parse(sql)
 	if err != nil {
-		return "", nil, errors.Join(errNotRendered, err)
+		return rendering{}, errors.Join(errNotRendered, err)
 	}
 	locate(again, charactersOf(sql))
-	positions = map[string]string{}
-	if !sameTree(normalize(again), normalize(parsed.clone()), positions) {
-		return "", nil, errNotRendered
+	positions := map[string]string{}
+	if !sameTree(normalize(again.clone()), normalize(parsed.clone()), positions) {
+		return rendering{}, errNotRendered
 	}
-	return sql, positions, nil
+	return rendering{sql: sql, tree: again, positions: positions}, nil
 }
 
 func (r *renderer) deserialize(parsed node) (string, error) {
@@ -90,12 +122,11 @@ func (r *renderer) deserialize(parsed node) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	sql, _, err := r.instance.query("SELECT json_deserialize_sql(" + quoteString(string(serialized)) + "::JSON)")
-	return sql, err
+	return r.instance.parser.deserialize.call(string(serialized))
 }
 
-// castConstants replaces constants by casts where DuckDB would write something else: 1e3 as 1000.0, which is a DECIMAL,
-// 1. as an integer, and the constant of IS TRUE as a cast.
+// castConstants replaces constants by casts where DuckDB would write something else: 1e3 and 1. as casts of
+// numbers.
 func (r *renderer) castConstants(n node) (err error) {
 	n.walk(func(part node) {
 		value := part.child(keyValue)
@@ -104,11 +135,11 @@ func (r *renderer) castConstants(n node) (err error) {
 		}
 		kind := value.child(keyType).text(keyID)
 		switch digits := value.child(keyType).child(keyTypeInfo); {
-		case kind == "DECIMAL" && digits.number(keyScale) == 0 && value.child(keyValue) == nil:
+		case isWholeDecimal(value):
 			kind = fmt.Sprintf("DECIMAL(%d, 0)", digits.number(keyWidth))
 		case kind == "DOUBLE":
 			kind = cmp.Or(r.numeric, kind)
-		case kind != "BOOLEAN":
+		default:
 			return
 		}
 		var cast node
@@ -118,6 +149,12 @@ func (r *renderer) castConstants(n node) (err error) {
 		}
 	})
 	return err
+}
+
+func isWholeDecimal(value node) bool {
+	kind := value.child(keyType)
+	return kind.text(keyID) == "DECIMAL" && kind.child(keyTypeInfo).number(keyScale) == 0 &&
+		value.child(keyValue) == nil
 }
 
 // normalize removes the differences between a tree and that of its SQL that do not change the meaning. It modifies
@@ -160,7 +197,7 @@ func sortGroups(query node) {
 	query[keyGroupSets] = len(query.list(keyGroupSets))
 }
 
-var incidental = setOf(position + " query_location named_param_map")
+var incidental = setOf(position + " " + spanKey + " " + writtenAsCall + " query_location named_param_map")
 
 // sameTree reports whether two trees are equal, ignoring positions and this package's own annotations. It records the
 // position in b for each position in a.

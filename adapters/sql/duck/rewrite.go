@@ -27,7 +27,7 @@ func (r *run) rewrite(original node) (node, error) {
 	if len(candidates)+len(lists)+len(bounds)+len(sums)+len(buckets) == 0 {
 		return original, nil
 	}
-	want, err := r.db.describe(r.sql) // errors refer to the client's SQL, and precede any work on the nodes
+	want, err := r.describe(r.sql) // errors refer to the client's SQL, and precede any work on the nodes
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
@@ -89,7 +89,7 @@ type candidate struct {
 // candidates returns the SELECTs of a statement that can read partials, and records why others cannot.
 func (r *run) candidates(parsed node) (found []candidate) {
 	own := withNames(parsed)
-	if parsed.top().child(keyFromTable).text("show_type") == "DESCRIBE" { // reads no rows
+	if parsed.top().child(keyFromTable).text(keyShowType) == "DESCRIBE" { // reads no rows
 		return nil
 	}
 	parsed.walk(func(n node) {
@@ -171,15 +171,9 @@ func (p *pushdown) partialColumns() []column {
 // keepNames names the columns that contain an expression that may change.
 func (r *run) keepNames(parsed node, changes func(node) bool) error {
 	var items []node
-	parsed.walk(func(n node) {
-		items = append(items, nodes(n.list(keySelectList))...)
-		if aggregates := n.list("aggregates"); len(aggregates) > 1 { // PIVOT names its columns after these
-			items = append(items, nodes(aggregates)...)
-		}
-	})
-	expands := func(n node) bool { return n[keyColumns] == true } // COLUMNS(…) keeps the names of its columns
+	parsed.walk(func(n node) { items = append(items, namedItems(n)...) })
 	return r.nameColumns(slices.DeleteFunc(items, func(item node) bool {
-		return len(item.find(changes)) == 0 || item.text(keyClass) == "STAR" || len(item.find(expands)) > 0
+		return !isUnnamed(item) || len(item.find(changes)) == 0 || !isNamedAfterItself(item)
 	}))
 }
 
@@ -187,7 +181,7 @@ func (r *run) keepNames(parsed node, changes func(node) bool) error {
 func (r *run) nameColumns(items []node) (err error) {
 	for _, item := range items {
 		if item.text(keyAlias) == "" && item.text(keyClass) != typeColumn {
-			if item[keyAlias], err = r.renderer.name(item); err != nil {
+			if item[keyAlias], err = r.renderer.nameOf(item, "", asRendered); err != nil {
 				return err
 			}
 		}
@@ -228,34 +222,34 @@ var errColumnsChanged = errors.New("the rewritten statement has other columns")
 
 // adopt makes a rewritten statement the one that runs, if its result has the columns that the client expects.
 func (r *run) adopt(parsed node, want []column) error {
-	sql, positions, err := r.renderer.statement(parsed)
+	rendered, err := r.renderer.statement(parsed)
 	if err != nil {
 		return err
 	}
-	got, err := r.db.describe(sql)
+	got, err := r.describe(rendered.sql)
 	if err != nil {
 		return err
 	}
 	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.kind == b.kind }) {
 		return errColumnsChanged
 	}
-	r.setSQL(sql, positions, got, want)
+	r.setSQL(rendered, got, want)
 	return nil
 }
 
 // setSQL sets the statement that runs, and renames its columns from got to want. DuckDB formats some expressions
 // differently in names than in SQL.
-func (r *run) setSQL(sql string, positions map[string]string, got, want []column) {
-	r.wrapper = ""
+func (r *run) setSQL(rendered rendering, got, want []column) {
+	r.sql, r.positions, r.wrapper = rendered.sql, rendered.positions, ""
+	r.rendered = rendered.tree
 	if !slices.EqualFunc(got, want, func(a, b column) bool { return a.name == b.name }) {
 		names := make([]string, len(want))
 		for i := range want {
 			names[i] = fmt.Sprintf("#%d AS %s", i+1, quoteName(want[i].name))
 		}
 		r.wrapper = "SELECT " + strings.Join(names, ", ") + " FROM ("
-		sql = r.wrapper + sql + ")"
+		r.sql, r.rendered = r.wrapper+r.sql+")", nil
 	}
-	r.sql, r.positions = sql, positions
 }
 
 // replace makes a changed tree the statement that runs, for changes that it cannot run without. It returns the tree of
@@ -264,17 +258,23 @@ func (r *run) replace(changed node) (node, error) {
 	if err := r.defineMacros(changed); err != nil {
 		return nil, err
 	}
-	sql, positions, err := r.renderer.statement(changed)
+	rendered, err := r.renderer.statement(changed)
 	if err != nil {
 		return nil, fault.Wrap(err, fault.Invalid, CodeInvalid,
 			"the statement has syntax that cannot be combined with parameters or translated; write it in another way")
 	}
-	r.setSQL(sql, positions, nil, nil)
+	r.setSQL(rendered, nil, nil)
 	return r.parseAgain()
 }
 
 // parseAgain returns the tree of r.sql, with the positions of the client's statement.
-func (r *run) parseAgain() (node, error) { return r.parseInPlace(r.sql) }
+func (r *run) parseAgain() (node, error) {
+	if parsed := r.rendered; parsed != nil {
+		r.rendered = nil
+		return r.withClientPositions(parsed), nil
+	}
+	return r.parseInPlace(r.sql)
+}
 
 // parseInPlace is parseAgain for SQL that has the offsets of r.sql.
 func (r *run) parseInPlace(sql string) (node, error) {
@@ -283,6 +283,11 @@ func (r *run) parseInPlace(sql string) (node, error) {
 		return nil, err
 	}
 	locate(parsed, charactersOf(sql))
+	return r.withClientPositions(parsed), nil
+}
+
+// withClientPositions maps the positions in the tree of r.sql to the client's statement.
+func (r *run) withClientPositions(parsed node) node {
 	wrapper := utf8.RuneCountInString(r.wrapper)
 	parsed.walk(func(n node) {
 		if at, err := strconv.Atoi(n.text(position)); err == nil {
@@ -290,5 +295,5 @@ func (r *run) parseInPlace(sql string) (node, error) {
 		}
 	})
 	nameTables(parsed)
-	return parsed, nil
+	return parsed
 }

@@ -40,7 +40,7 @@ func (r *run) writeTyped(format statement.Format) error {
 
 // describeResult returns the description of r.sql, and a select list that converts its columns to the described types.
 func (r *run) describeResult() (d statement.Description, selectList string, err error) {
-	columns, err := r.db.describe(r.sql)
+	columns, err := r.describe(r.sql)
 	if err != nil {
 		return d, "", r.withClientPosition(err, "")
 	}
@@ -60,7 +60,11 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 			t.Type = statement.LocalTimestamp
 		}
 		d.Columns = append(d.Columns, statement.Column{Name: c.name, Type: t.Type})
-		items[i] = fmt.Sprintf("(#%d)%s", i+1, t.cast)
+		value := fmt.Sprint("#", i+1)
+		if t.Type == statement.JSONText && c.json != "" {
+			value = strings.ReplaceAll(c.json, valueMark, value)
+		}
+		items[i] = "(" + value + ")" + t.cast
 	}
 	return d, strings.Join(items, ", "), nil
 }

@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -53,13 +54,17 @@ type run struct {
 	macros         map[string]bool // those of the library that exist
 	metrics        string          // the result of catalogMetrics, once the library needs it
 
-	sql       string            // that DuckDB runs
-	wrapper   string            // prefix of sql that restores the column names, if any
-	positions map[string]string // from sql after wrapper to the client's statement; nil if they are the same
+	sql       string              // that DuckDB runs
+	rendered  node                // its tree, if setSQL has it and parseAgain has not taken it
+	wrapper   string              // prefix of sql that restores the column names, if any
+	described map[string][]column // the columns of valid statements, by their SQL
+	positions map[string]string   // from sql after wrapper to the client's statement; nil if they are the same
 
-	columns  map[string][]column // of the metrics that the statement names
-	tables   map[string]*table   // their samples, by the name of the view
-	numbered []*table            // all tables, see callFor
+	columns  map[string][]column                  // of the metrics that the statement names
+	tables   map[string]*table                    // their samples, by the name of the view
+	numbered []*table                             // see callFor
+	standIns []*table                             // see standInFor
+	calls    map[*tableFunction]map[string]*table // see recordCall
 	results  map[statement.PromQL]*table
 	labels   []string // the names of columns in a statement that calls promql()
 
@@ -107,10 +112,11 @@ type restarts struct {
 
 func (d *Database) attempt(start wire.Start, source Source, past restarts) error {
 	r := &run{
-		db: d, renderer: &renderer{instance: d.instance, templates: map[string]node{}},
+		db: d, renderer: &renderer{instance: d.instance, templates: d.templates},
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
 		aggregates: map[string]*table{}, dialect: start.Dialect, format: start.Format, now: start.Now, zone: zoneUTC,
 		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames, arrays: map[int]bool{},
+		calls: map[*tableFunction]map[string]*table{}, described: map[string][]column{},
 	}
 	if r.ignoresCase {
 		r.warn(warningInexactNames)
@@ -139,7 +145,10 @@ func (r *run) parse(text string, start wire.Start) (node, error) {
 	}
 	locate(parsed, charactersOf(text))
 	r.sql = r.db.trimTerminator(text)
-	if err := r.db.rejectCalls(parsed); err != nil || len(start.Parameters) == 0 {
+	if err := r.db.rejectCalls(parsed); err != nil {
+		return nil, err
+	}
+	if parsed, err = r.keepResults(parsed, text); err != nil || len(start.Parameters) == 0 {
 		return parsed, err
 	}
 	if count := countParameters(parsed); len(start.Parameters) > count {
@@ -153,13 +162,56 @@ func (r *run) parse(text string, start wire.Start) (node, error) {
 	return r.bindArrays(parsed, start)
 }
 
+// keepResults gives a statement in DuckDB's dialect the names and the meaning on which programs rely. It returns the
+// tree of the statement to run, and sets its SQL.
+func (r *run) keepResults(parsed node, text string) (node, error) {
+	original := parsed.clone()
+	isReplaced := func(n node) bool {
+		return isParameter(n) || sameName(n.child(keyFunction).text(keyFunctionName), aggregateFunction)
+	}
+	others := asWritten
+	if parsed.contains(isReplaced) {
+		others = asReparsed
+	}
+	named := r.nameResults(parsed, text, func(item node) style {
+		if item.contains(isReplaced) {
+			return asRendered
+		}
+		return others
+	})
+	if err := r.keepMeaning(parsed); err != nil {
+		return nil, err
+	}
+	if !named && parsed[mustRender] == nil {
+		return original, nil
+	}
+	return r.replaceUnlessOnlyNamed(parsed, original)
+}
+
+// replaceUnlessOnlyNamed is replace, but a statement that differs only in names may run as its original.
+func (r *run) replaceUnlessOnlyNamed(changed, original node) (node, error) {
+	replaced, err := r.replace(changed)
+	if err != nil && changed[mustRender] == nil {
+		return original, nil
+	}
+	return replaced, err
+}
+
+// describe returns the columns of a statement's result, without running it.
+func (r *run) describe(sql string) (columns []column, err error) {
+	if r.described[sql] == nil {
+		r.described[sql], err = r.db.describe(sql)
+	}
+	return slices.Clone(r.described[sql]), err
+}
+
 // prepare creates what a statement refers to, and binds its parameters. It returns the tree, and sets r.sql.
 func (r *run) prepare(text string, start wire.Start) (node, error) {
 	parsed, err := r.parse(text, start)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.db.setClock(r.sql, start.Now); err != nil {
+	if err := cmp.Or(r.db.setClock(r.sql, start.Now), r.defineLocalTime(parsed)); err != nil {
 		return nil, err
 	}
 	if err := r.makeTables(parsed); err != nil {
@@ -172,7 +224,9 @@ func (r *run) prepare(text string, start wire.Start) (node, error) {
 		return nil, err
 	}
 	if r.dialect == statement.PostgreSQL {
-		r.admitNanoseconds(parsed)
+		if err := r.admitNanoseconds(parsed); err != nil {
+			return nil, err
+		}
 		if parsed, err = r.supplyMissing(parsed); err != nil {
 			return nil, err
 		}
@@ -196,7 +250,7 @@ func (r *run) translate(text string, start wire.Start) (node, error) {
 		return parsed, nil
 	}
 	if parsed, err = r.applyOverloads(parsed); err == nil && r.respells {
-		_, err = r.db.describe(r.sql)
+		_, err = r.describe(r.sql)
 	}
 	return parsed, err
 }
@@ -210,7 +264,7 @@ func (r *run) evaluateCalls(parsed node) error {
 }
 
 func (r *run) execute(start wire.Start) error {
-	text, explain := cutExplain(start.Text)
+	text, explain := cutExplain(withHugeNumbersAsDoubles(start.Text))
 	parsed, err := r.translate(text, start)
 	if r.respells && fault.KindOf(err) == fault.Invalid {
 		return errInexactNames
@@ -278,7 +332,7 @@ func (r *run) startWorkers() error {
 	if scanned < parallelRowsMin && held < parallelBytesMin {
 		return nil
 	}
-	return r.db.exec("SET threads = " + strconv.Itoa(r.db.options.Threads))
+	return r.db.change("SET threads = "+strconv.Itoa(r.db.options.Threads), "SET threads = 1")
 }
 
 func (r *run) scansSamples() bool {
@@ -297,7 +351,7 @@ func (r *run) writeResult(parsed node, format statement.Format) (err error) {
 	}
 	var selectList string
 	if format == statement.JSON || format == statement.CSV { // timestamps of the other formats have no zone
-		if selectList, err = r.formatLocalTimes(); err != nil {
+		if selectList, err = r.formatColumns(format); err != nil {
 			return err
 		}
 	}
@@ -455,8 +509,14 @@ func (r *run) describeMetrics(names []string, parsed node) error {
 const uncountedRows = 1 << 30
 
 func (r *run) makeTable(parsed node, view, metric string) error {
-	t := &table{columns: r.columns[metric], rows: uncountedRows, metric: metric, selected: everything}
-	if err := r.db.createViews(parsed, view, r.callFor(kindSamples, t)); err != nil {
+	t := &table{
+		kind:     kindSamples,
+		columns:  r.columns[metric],
+		rows:     uncountedRows,
+		metric:   metric,
+		selected: everything,
+	}
+	if err := r.db.createViews(parsed, view, r.standInFor(t)); err != nil {
 		return err
 	}
 	r.tables[view] = t

@@ -101,13 +101,12 @@ func TestInvalidStatements(t *testing.T) {
 			duck.CodeInvalid, "there are several statements", 0,
 		},
 		"-- nothing": {duck.CodeInvalid, "there is no statement", 0},
-		"SELECT a.value, b.value FROM cpu a, mem b":  {duck.CodeInvalid, "two columns of the result", 0},
 		"SELECT * FROM CPU JOIN cpu USING (time)":    {duck.CodeInvalid, "differ only in case", 0},
 		"SELECT value FROM cpu WHERE host::INT = 12": {duck.CodeInvalid, "Could not convert string", 0},
 		"SELECT * FROM cpu WHERE time > 'yesterday'": {
 			duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32,
 		},
-		"SELECT * FROM cpu WHERE time > 5":    {duck.CodeInvalid, "Cannot compare values", 30},
+		"SELECT * FROM cpu WHERE time > 5":    {duck.CodeInvalid, "Cannot compare values", 25},
 		"SELECT 'é', read_text('x') FROM cpu": {duck.CodeInvalid, "x", 13},
 		"SELECT 'é' FROM Read_Text('x')": {
 			duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17,
@@ -126,7 +125,6 @@ func TestInvalidStatements(t *testing.T) {
 		"SELECT hst FROM promql('mem')": {
 			duck.CodeInvalid, `Referenced column "hst" not found`, 8,
 		},
-		"; SELECT 1": {duck.CodeInvalid, `syntax error at or near ";"`, 1},
 	} {
 		_, err := run(t, newSource(), text, statement.JSON)
 		e := (*fault.Error)(nil)

@@ -1,6 +1,8 @@
 package duck
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -25,7 +27,7 @@ func (r *run) separateReferences(original node) (node, error) {
 	if len(repeated) == 0 {
 		return original, nil
 	}
-	want, err := r.db.describe(r.sql)
+	want, err := r.describe(r.sql)
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
@@ -34,7 +36,7 @@ func (r *run) separateReferences(original node) (node, error) {
 	}
 	for _, n := range repeated {
 		metric := n.text(keyTableName)
-		name := fmt.Sprint(metric, " #", len(r.numbered))
+		name := fmt.Sprint(metric, " #", len(r.tables))
 		if !hidden[strings.ToLower(name)] && r.makeTable(parsed, name, metric) == nil { // or the name is taken
 			unqualifyColumns(parsed, n)
 			n[keyAlias], n[keyTableName] = aliasOf(n), name
@@ -55,7 +57,7 @@ func (r *run) isMetric(n node) bool {
 const obscuringOptimizers = "in_clause,column_lifetime,join_order,build_side_probe_side,top_n_window_elimination," +
 	"window_self_join,common_subplan,compressed_materialization,late_materialization"
 
-// selectSamples narrows each table to the samples that r.sql needs.
+// selectSamples narrows each table to the samples that r.sql needs. Its plan is the last, so the views then read them.
 func (r *run) selectSamples(p *planner) error {
 	if len(r.tables) == 0 {
 		return nil
@@ -64,15 +66,20 @@ func (r *run) selectSamples(p *planner) error {
 		return err
 	}
 	// Without a plan all samples are needed. If the statement is invalid, running it reports why.
-	found, _ := r.db.queryTree("json_serialize_plan(" + quoteString(r.sql) + ", optimize := true)")
-	if err := r.db.exec("RESET disabled_optimizers"); err != nil || found.item(keyPlans, 0) == nil {
+	plan, errPlan := r.serializePlan(r.sql, "optimize := true, skip_null := true")
+	err := cmp.Or(r.db.exec("RESET disabled_optimizers"),
+		r.defineViews(func(t *table) string { return r.callFor(kindSamples, t) }))
+	if errors.Is(errPlan, errUnknownShape) {
+		return errPlan
+	}
+	if err != nil || plan == nil {
 		return err
 	}
-	r.streams = !collectsRows(found.item(keyPlans, 0))
+	r.streams = !collectsRows(plan)
 	if r.zone != zoneUTC {
 		p.zoneOffset = zoneOffsetMax
 	}
-	p.operator(found.item(keyPlans, 0))
+	p.operator(plan)
 	p.narrow()
 	for _, f := range p.references {
 		if s := f.subquery; s != nil && f.lacksLowerBound() && s.lacksLowerBound() { // its samples may begin later

@@ -25,6 +25,10 @@ type streamedResult struct {
 
 // stream starts a statement, and has write encode its result to the output.
 func (d *Database) stream(sql string, write func(*streamedResult, io.Writer) error) error {
+	// By default DuckDB computes 10 MiB ahead of the reader.
+	if err := d.exec("SET max_streaming_buffer_size = '1MB'"); err != nil {
+		return err
+	}
 	var prepared mapping.PreparedStatement
 	defer mapping.DestroyPrepare(&prepared)
 	if mapping.Prepare(d.conn, sql, &prepared) == mapping.StateError {

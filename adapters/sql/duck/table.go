@@ -28,6 +28,7 @@ type column struct {
 	measure int    // 1-based index into a series' measures; 0 for the others
 
 	nanIsNull bool
+	json      string // see jsonOf; only in the columns of a result
 }
 
 // columnsOf returns the columns of a metric whose series have these tags.
@@ -56,6 +57,8 @@ func tagColumns(tagKeys []string, others []column) (columns []column) {
 
 // table is what a table function returns: the samples of a metric, or rows that the statement holds.
 type table struct {
+	kind     string // one of tableKinds, kindPromQL or aggregateFunction
+	zone     string // of the windows of aggregate(), if it has the argument timezone
 	columns  []column
 	rows     int64 // for DuckDB's planner; 0: unknown
 	metric   string

@@ -32,30 +32,17 @@ func (r *run) warnOfWindowZones(parsed node) {
 	if !slices.ContainsFunc(tableCalls(parsed, aggregateTable), namesZone) {
 		return
 	}
-	plan, err := r.db.plan(r.sql)
+	plan, err := r.boundPlan(r.sql)
 	if err != nil { // if the statement is invalid, running it reports why
 		return
 	}
 	checked := map[string]bool{}
 	plan.walk(func(op node) {
-		if zone := zoneArgument(op); zone != "" && !checked[zone] {
+		if zone := tableOf(op).zone; zone != "" && !checked[zone] {
 			checked[zone] = true
 			r.checkWindows(plan, zone)
 		}
 	})
-}
-
-// zoneArgument returns the argument timezone of an operator that calls aggregate(), or else "".
-func zoneArgument(op node) string {
-	if op.text(keyName) != aggregateTable {
-		return ""
-	}
-	for pair := range slices.Chunk(nodes(op.item(keyParameters, 0).child(keyValue).list(keyChildren)), 2) {
-		if len(pair) == 2 && sameName(pair[0].text(keyValue), "timezone") {
-			return pair[1].text(keyValue)
-		}
-	}
-	return ""
 }
 
 // checkWindows is warnOfWindowZones for the windows of one zone.
@@ -63,7 +50,7 @@ func (r *run) checkWindows(plan node, zone string) {
 	w := &windowZone{lineage: newLineage(), zone: zone}
 	w.originOf = w.follow
 	w.boundsOf = func(call node) origin {
-		if zoneArgument(call) != zone {
+		if tableOf(call).zone != zone {
 			return 0
 		}
 		return w.shownIn(r.zone)

@@ -29,6 +29,9 @@ type allowed struct {
 	mask, want uint32
 }
 
+// statOnAMD64 is the number of stat, which the C library uses there in place of newfstatat. arm64 has no such call.
+const statOnAMD64 = 4
+
 // allowedCalls returns the calls that the Go runtime, the C library and DuckDB need to compute and to write to open
 // files.
 func allowedCalls() []allowed {
@@ -37,7 +40,7 @@ func allowedCalls() []allowed {
 		{call: unix.SYS_CLONE, argument: 0, mask: unix.CLONE_THREAD, want: unix.CLONE_THREAD},
 		// the output, by the name /dev/stdout
 		{call: unix.SYS_OPENAT, argument: 2, mask: unix.O_ACCMODE, want: unix.O_WRONLY},
-		{call: unix.SYS_NEWFSTATAT, argument: 3, mask: unix.AT_EMPTY_PATH, want: unix.AT_EMPTY_PATH}, // of open files
+		{call: unix.SYS_NEWFSTATAT}, // COPY opens its output with O_EXCL unless stat finds it
 		{call: unix.SYS_MMAP, argument: 2, mask: unix.PROT_EXEC},
 		{call: unix.SYS_MPROTECT, argument: 2, mask: unix.PROT_EXEC},
 		{call: unix.SYS_TGKILL, argument: 0, mask: ^uint32(0), want: self},
@@ -60,6 +63,9 @@ func allowedCalls() []allowed {
 		unix.SYS_GETCPU, unix.SYS_SCHED_GETAFFINITY, unix.SYS_SCHED_SETAFFINITY,
 	} {
 		calls = append(calls, allowed{call: call})
+	}
+	if runtime.GOARCH == "amd64" {
+		calls = append(calls, allowed{call: statOnAMD64})
 	}
 	return calls
 }

@@ -43,8 +43,13 @@ func startSandbox(setup wire.Setup) (_ *sandbox, err error) {
 	}
 	//nolint:gosec,noctx // this program itself, and the process outlives the statement
 	s := &sandbox{cmd: exec.Command(program, Command)}
-	// Go's runtime cannot read the container's limits in the sandbox, and would use all CPUs of the host.
-	s.cmd.Env = []string{"GOMAXPROCS=" + strconv.Itoa(max(2, setup.Threads))}
+	// The container's limits cannot be read in the sandbox. Go's runtime would use all CPUs of the host, and DuckDB
+	// would fail to open /proc/self/cgroup, which it skips only for these variables.
+	s.cmd.Env = []string{
+		"GOMAXPROCS=" + strconv.Itoa(max(2, setup.Threads)),
+		"SLURM_CPUS_ON_NODE=" + strconv.Itoa(setup.Threads),
+		"SLURM_MEM_PER_NODE=" + strconv.FormatInt(setup.ProcessBytesMax>>20, 10) + "M",
+	}
 	if err := s.start(); err != nil {
 		s.closePipes()
 		return nil, fmt.Errorf("start a process for the statement: %w", err)

@@ -3,6 +3,7 @@ package process
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"testing"
 )
 
@@ -19,10 +20,11 @@ func TestThreadsFollowMemory(t *testing.T) {
 	f(1<<30, 4, 4)
 }
 
-func TestEnvironmentOnlyBoundsThreads(t *testing.T) {
+func TestEnvironmentHasOnlyLimits(t *testing.T) {
 	pid := newPooled(t).use("caller").cmd.Process.Pid
 	got, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-	if want := "GOMAXPROCS=2\x00"; err != nil || string(got) != want {
+	want := regexp.MustCompile(`^GOMAXPROCS=2\x00SLURM_CPUS_ON_NODE=[12]\x00SLURM_MEM_PER_NODE=\d+M\x00$`)
+	if err != nil || !want.Match(got) {
 		t.Errorf("the environment is %q, %v, want %q", got, err, want)
 	}
 }

@@ -146,3 +146,28 @@ func extractFile(t *testing.T, from, path string) {
 		t.Fatal(err)
 	}
 }
+
+// TestFilesKeepTheStorageVersion checks that heads and sealed files have the version of DuckDB's format that earlier
+// releases read, also after changes and rewrites.
+func TestFilesKeepTheStorageVersion(t *testing.T) {
+	version := func(path string) []byte {
+		content, err := os.ReadFile(path)
+		must(t, err)
+		return content[8:20] // DUCK and a number, after the checksum
+	}
+	released := filepath.Join(t.TempDir(), "released")
+	extractGoldenFile(t, goldenFormatRecords, released)
+	s := newSealedShard(t, duckdb.Options{}.WithRewriteFrom(1))
+	for _, pattern := range []string{"1.duckdb", "*.sealed", "[2-9].duckdb"} {
+		paths, err := filepath.Glob(shardFile(s.node, 0, pattern))
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("no file %s: %v", pattern, err)
+		}
+		for _, path := range paths {
+			if got, want := version(path), version(released); !bytes.Equal(got, want) {
+				t.Errorf("%s has the version %q, want %q", path, got, want)
+			}
+		}
+		compactFully(t, s.Store, true)
+	}
+}

@@ -7,7 +7,7 @@ CREATE MACRO pg_patterns(f) AS regexp_extract_all(f, '(?s)"[^"]*"|(FM|fm|TM)*(Mo
   || 'MONTH|MON|MM|DAY|DY|D{1,3}|WW?|CC|J|Q|RM|TZ[HM]?|OF|FX') || ')(TH|th)?|.');
 CREATE MACRO pg_pattern_name(p) AS regexp_replace(p, '^(?:FM|fm|TM)*((?i:month)|.+?)(TH|th)?$', '\1');
 CREATE MACRO pg_pattern_literal(p) AS if(p LIKE '"%' OR (length(p) = 1 AND NOT contains('DIJQWY', upper(p))),
-  trim(p, '"'), error('the pattern ' || p || ' is not supported here; use extract, strftime or strptime'));
+  trim(p, '"'), pg_error('the pattern ' || p || ' is not supported here; use extract, strftime or strptime'));
 
 -- A numeric field of a timestamp or an interval, and its digits.
 CREATE MACRO pg_field(t, name) AS CASE
@@ -90,7 +90,7 @@ CREATE MACRO pg_signed(body, minus, before, after, width, fill) AS
 CREATE MACRO pg_format_number(printed, f) AS list_transform([struct_insert(pg_number_format(f),
   printed := printed, fill := NOT regexp_matches(f, '(?i)^[^"]*FM'))], lambda _n:
   CASE WHEN _n['whole'] = '' OR contains(_n['printed'], 'n')
-    THEN error('to_char does not support this number or format; use printf')
+    THEN pg_error('to_char does not support this number or format; use printf')
   WHEN _n['printed'] IS NOT NULL THEN
     pg_number_literal(_n['prefix']) || pg_signed(pg_unsigned(split(ltrim(_n['printed'], '-'), '.'), _n, _n['fill']),
       _n['printed'] LIKE '-%', upper(_n['before']), upper(_n['after']),
@@ -101,7 +101,7 @@ CREATE MACRO pg_format_numeric(x, f) AS pg_format_float(pg_rounded(x::DOUBLE, pg
 
 -- This lets the binder find the types for the overloads, and remains if there is none.
 CREATE MACRO to_char(x, f) AS
-  if(x IS NULL OR lower(f) IS NULL, NULL, error('to_char takes a number, a time or an interval; add a cast'))::TEXT;
+  if(x IS NULL OR lower(f) IS NULL, NULL, pg_error('to_char takes a number, a time or an interval; add a cast'))::TEXT;
 CREATE MACRO "to_char(timestamptz, text)"(t, f) AS pg_format_time(t::TIMESTAMP, timezone(t) // 60, f);
 CREATE MACRO "to_char(date, text)"(t, f) AS pg_format_time(t::TIMESTAMP, timezone(t::TIMESTAMPTZ) // 60, f);
 CREATE MACRO "to_char(timestamp, text)"(t, f) AS pg_format_time(t::TIMESTAMP, NULL::INT, f);

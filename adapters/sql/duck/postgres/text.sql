@@ -9,10 +9,13 @@ CREATE MACRO "overlay"
 CREATE MACRO initcap(s) AS list_aggr(list_transform(regexp_extract_all(s, '(?s)[\pL\pN]+|.|^$'),
   lambda _w: upper(_w[1]) || lower(_w[2:])), 'string_agg', '');
 CREATE MACRO octet_length(s) AS if(typeof(s) = 'VARCHAR', strlen(s::TEXT), system.octet_length(s::BLOB));
+-- error() is volatile, and DuckDB rejects that in the ORDER BY of a window. errors.go takes the message out of the cast's.
+CREATE MACRO pg_error(message) AS (chr(1) || message)::BOOLEAN::TEXT;
+
 CREATE MACRO to_hex(x) AS if(contains(typeof(x), 'INT'), lower(hex(x)), hex(x));
 CREATE MACRO "encode/2"(bytes, encoding) AS CASE encoding WHEN 'hex' THEN lower(hex(bytes))
   WHEN 'base64' THEN regexp_replace(base64(bytes), '.{76}', '\0' || chr(10), 'g')
-  ELSE error('encode supports hex and base64') END;
+  ELSE pg_error('encode supports hex and base64') END;
 
 CREATE MACRO quote_ident(s) AS if(regexp_full_match(s, '[a-z_][a-z0-9_]*') AND NOT regexp_full_match(s, $keywords),
   s, '"' || replace(s, '"', '""') || '"');
@@ -32,7 +35,7 @@ CREATE MACRO pg_format_position(part, last) AS coalesce(TRY_CAST(regexp_extract(
 CREATE MACRO pg_format_value(part, x) AS list_transform([x], lambda _v:
   printf(regexp_replace(part[:-2], '\d+\$', '') || 's', CASE part[-1]
     WHEN 's' THEN coalesce(_v, '') WHEN 'I' THEN quote_ident(_v) WHEN 'L' THEN quote_nullable(_v)
-    ELSE error('format supports %s, %I and %L') END))[1];
+    ELSE pg_error('format supports %s, %I and %L') END))[1];
 CREATE MACRO pg_variadic_format(items) AS list_transform([items], lambda _items: list_reduce(
   list_transform(regexp_extract_all(_items[1]['text'], '%[\d$-]*.?|[^%]+'), lambda _part: [_part]),
   lambda _done, _next: if(_next[1] = '%%' OR _next[1][1] <> '%', [_done[1] || replace(_next[1], '%%', '%'), _done[2]],

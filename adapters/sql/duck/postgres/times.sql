@@ -34,7 +34,7 @@ CREATE MACRO "date_trunc/3"(unit, t, z) AS if(pg_is_clock_unit(unit),
   timezone(z, date_trunc(unit, timezone(z, t::TIMESTAMPTZ))));
 CREATE MACRO date_bin(stride, t, origin) AS time_bucket(
   to_microseconds(if(datepart('month', stride::INTERVAL) = 0 AND datepart('year', stride::INTERVAL) = 0,
-    epoch_us(stride::INTERVAL), error('date_bin takes no months or years; use date_trunc'))),
+    epoch_us(stride::INTERVAL), pg_error('date_bin takes no months or years; use date_trunc')::BIGINT)),
   t, cast_to_type(origin, coalesce(t, origin)));
 
 CREATE MACRO make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS

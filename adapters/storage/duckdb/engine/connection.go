@@ -32,6 +32,10 @@ func (i *Instance) rejection() error {
 	return nil
 }
 
+// limitStreams bounds the rows that a Stream produces ahead of their use. The default is 10 MiB for each connection,
+// and cannot be changed for the instance.
+const limitStreams = "SET max_streaming_buffer_size = '1MB'"
+
 // Connect opens a connection.
 func (i *Instance) Connect() (*Conn, error) {
 	if err := i.rejection(); err != nil {
@@ -43,6 +47,12 @@ func (i *Instance) Connect() (*Conn, error) {
 		return nil, newError(mapping.ErrorTypeConnection, "no connection")
 	}
 	c.statements.init()
+	var result mapping.Result
+	defer mapping.DestroyResult(&result)
+	if mapping.Query(c.conn, limitStreams, &result) == mapping.StateError {
+		c.Close()
+		return nil, i.recordFatal(newError(mapping.ResultErrorType(&result), mapping.ResultError(&result)))
+	}
 	return c, nil
 }
 

@@ -316,3 +316,30 @@ func TestCanceledTransaction(t *testing.T) {
 		}
 	}
 }
+
+func TestNoTPCGenerators(t *testing.T) {
+	c, _ := open(t)
+	const text = "SELECT function_name FROM duckdb_functions() WHERE regexp_matches(function_name, 'tpc|dbgen|dsdgen')"
+	err := c.Query(t.Context(), text, nil, func(chunk engine.DataChunk) error {
+		return errors.New(chunk.StringAt(0, 0) + " is linked")
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// TestThreadPools fails if DuckDB gets another pool, or one of its own size.
+func TestThreadPools(t *testing.T) {
+	c, _ := open(t)
+	var got string
+	err := c.Query(t.Context(), "SELECT string_agg(name || '=' || value, ' ' ORDER BY name) FROM duckdb_settings() "+
+		"WHERE name LIKE '%threads'", nil, func(chunk engine.DataChunk) error {
+		got = chunk.StringAt(0, 0)
+		return nil
+	})
+	const want = "allocator_background_threads=false async_threads=0 external_threads=1 pin_threads=auto threads=1 " +
+		"worker_threads=1"
+	if got != want || err != nil {
+		t.Errorf("%s, %v, want %s", got, err, want)
+	}
+}

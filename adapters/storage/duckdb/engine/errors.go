@@ -60,17 +60,17 @@ func (e *Error) IsInterrupted() bool { return e.class == mapping.ErrorTypeInterr
 func (e *Error) IsOutOfMemory() bool { return e.class == mapping.ErrorTypeOutOfMemory }
 
 // IsIO reports whether a system call on a file failed. That says nothing about the content of a database. The class
-// does not tell: it is that of wrong checksums too, and a commit or checkpoint replaces it.
+// does not tell: it is that of a truncated file too, and a commit or checkpoint replaces it.
 func (e *Error) IsIO() bool {
 	return e.mentions("Could not read from file", "Could not write ", "Could not fsync", "fsync failed",
 		"Could not truncate", "Could not remove", "Could not rename", "Could not set lock", "Cannot open ",
-		"Failed to get file size", "Failed to get stats", "Input/output error", "Corrupt temporary file")
+		"Could not stat file", "Failed to get stats", "Input/output error", "Corrupt temporary file")
 }
 
 // IsCorruption reports whether a file was read, and has wrong content or ends too early.
 func (e *Error) IsCorruption() bool {
-	return !e.IsIO() &&
-		e.mentions("Corrupt ", "Corrupted ", "Serialization Error", "not a valid DuckDB", "Could not read enough bytes")
+	return !e.IsIO() && e.mentions("Data Corruption Error", "Corrupt ", "Corrupted ", "Serialization Error",
+		"not a valid DuckDB", "Could not read enough bytes")
 }
 
 // IsMissingTable reports whether a database lacks a table that the statement names.

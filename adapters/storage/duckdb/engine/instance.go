@@ -53,7 +53,8 @@ func (o Options) settings() []string {
 		"SET allow_persistent_secrets = false",
 		"SET allowed_directories = [" + QuoteString(o.Directory) + "]",
 		"SET enable_external_access = false",
-		"SET allowed_configs = ['memory_limit', 'max_vacuum_tasks']", // see Shrink and WithMergesMax
+		// See Shrink, WithMergesMax and Connect.
+		"SET allowed_configs = ['memory_limit', 'max_vacuum_tasks', 'max_streaming_buffer_size']",
 		"SET lock_configuration = true",
 	}
 }
@@ -80,9 +81,12 @@ func Open(o Options) (*Instance, error) {
 		return nil, newError(mapping.ErrorTypeSettings, "no configuration object")
 	}
 	defer mapping.DestroyConfig(&config)
-	// Without this, DuckDB starts a thread for each CPU of the host before any statement can run.
-	if mapping.SetConfig(config, "threads", strconv.Itoa(o.Threads)) == mapping.StateError {
-		return nil, newError(mapping.ErrorTypeSettings, "invalid number of threads: "+strconv.Itoa(o.Threads))
+	// Without these, DuckDB starts five threads for each CPU of the host before any statement can run. Four of them are
+	// for I/O, which the threads of statements do themselves without that pool.
+	for name, threads := range map[string]int{"threads": o.Threads, "async_threads": 0} {
+		if mapping.SetConfig(config, name, strconv.Itoa(threads)) == mapping.StateError {
+			return nil, newError(mapping.ErrorTypeSettings, fmt.Sprintf("invalid number of %s: %d", name, threads))
+		}
 	}
 	i := &Instance{
 		directories:    []string{o.Directory, o.TempDirectory},

@@ -104,7 +104,8 @@ func (e *eraser) compactNewest(source string) error {
 	if err != nil {
 		return err
 	}
-	if err := e.exec("DELETE FROM " + e.database + ".newest WHERE NOT (" + isNewestNumber(e.database) + ")"); err != nil {
+	text := "DELETE FROM " + e.database + ".newest WHERE NOT (" + isNewestNumber(e.database) + ")"
+	if err := e.exec(text); err != nil {
 		return err
 	}
 	return e.writeNewest(e.database, nans)
@@ -146,9 +147,8 @@ func (e *eraser) newestNaNs(database string) (nans []newest, err error) {
 // LacksShadows reports whether an earlier release has written NaNs to the table newest, or removed their shadows.
 func LacksShadows(ctx context.Context, c *engine.Conn, database string) (lacks bool, err error) {
 	count := "(SELECT count(*) FROM " + database + ".newest WHERE "
-	// The parameter keeps the counts out of the statement's cached plan.
-	text := "SELECT 1 WHERE " + count + isNaNSQL + ") - " + count + isShadowSQL + ") > $1"
-	err = c.Query(ctx, text, []any{int64(0)}, func(engine.DataChunk) error {
+	text := "SELECT 1 WHERE " + count + isNaNSQL + ") > " + count + isShadowSQL + ")"
+	err = c.Query(ctx, text, nil, func(engine.DataChunk) error {
 		lacks = true
 		return nil
 	})

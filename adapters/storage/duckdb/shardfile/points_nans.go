@@ -17,10 +17,11 @@ import (
 
 // HaveNaNs reports whether a sample of generations is a NaN.
 func HaveNaNs(generations []*memtable.Generation) (found bool) {
-	_ = memtable.EachResolved(generations, func(_ catalog.SeriesID, points []memtable.Point, _ []memtable.Effect) error {
+	search := func(_ catalog.SeriesID, points []memtable.Point, _ []memtable.Effect) error {
 		found = found || slices.ContainsFunc(points, func(p memtable.Point) bool { return math.IsNaN(p.Value) })
 		return nil
-	})
+	}
+	_ = memtable.EachResolved(generations, search) // It has only the errors of search.
 	return found
 }
 
@@ -43,7 +44,7 @@ func PointsWithNaNs(ctx context.Context, c *engine.Conn, database string, runs [
 
 // hasNaNs reports whether a table with a WHERE clause has a NaN.
 func hasNaNs(ctx context.Context, c *engine.Conn, rows string) (found bool, err error) {
-	err = c.Query(ctx, "SELECT 1 FROM "+rows+" AND "+isNaNSQL+" LIMIT $1", []any{int64(1)}, func(engine.DataChunk) error {
+	err = c.Query(ctx, "SELECT 1 FROM "+rows+" AND "+isNaNSQL+" LIMIT 1", nil, func(engine.DataChunk) error {
 		found = true
 		return nil
 	})

@@ -36,7 +36,8 @@ func salvagePoints(ctx context.Context, c *engine.Conn, from, to string, format 
 			}
 		}
 	}
-	return whole, c.Exec(ctx, fmt.Sprintf("UPDATE %s.runs SET minutes = minutes + %d WHERE minutes < %[2]d", to, formStep))
+	asChunks := fmt.Sprintf("UPDATE %s.runs SET minutes = minutes + %d WHERE minutes < %[2]d", to, formStep)
+	return whole, c.Exec(ctx, asChunks)
 }
 
 // copyAsChunks appends rows of a table points to the chunks of the file to.

@@ -50,7 +50,8 @@ func (f Format) form() Form {
 }
 
 // NewFileOptions are the options of Attach for a new file. Small blocks waste less space at the end of each column, and
-// only this storage version compresses doubles in them.
+// only this storage version compresses doubles in them. Every release reads it. Do not raise it without a format level:
+// DuckDB's default would make a rollback fail, and a snapshot for an older node.
 const NewFileOptions = "BLOCK_SIZE 65536, STORAGE_VERSION 'v1.5.0', " + groupOption
 
 // groupOption sets the size of a row group, the unit that DuckDB skips. Each flush starts a new group, and a checkpoint
@@ -121,14 +122,10 @@ func Detach(ctx context.Context, c *engine.Conn, database string) error {
 }
 
 // Checkpoint writes all committed changes into the file itself. It is a forced one, which waits for short locks such as
-// those of pragma_database_size on all files; a plain one would fail then. Neither disturbs other transactions.
+// those of pragma_database_size on all files; a plain one would fail then. After a commit with an UPDATE or a change of
+// the catalog, it also waits for the statements that began before that commit. New statements on the file then wait
+// too, and cannot be canceled.
 func Checkpoint(ctx context.Context, c *engine.Conn, database string) error {
-	// A commit with an UPDATE or a change of the catalog keeps its lock for older reads. If the last of them ends during
-	// the commit's own checkpoint, DuckDB 1.5.6 releases the lock only at the end of the file's next transaction. A forced
-	// checkpoint lets none begin, and would wait forever. This statement is such a transaction, and changes nothing.
-	if err := c.Exec(ctx, "DROP VIEW IF EXISTS "+database+".never_created"); err != nil {
-		return err
-	}
 	return c.Exec(ctx, "FORCE CHECKPOINT "+database)
 }
 

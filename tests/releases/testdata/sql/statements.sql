@@ -256,3 +256,7 @@ SELECT symbol, sum(quantity.value) AS shares, sum(price.value * quantity.value) 
 SELECT day, sum(coalesce(eur, 0)) OVER (ORDER BY day ROWS 2 PRECEDING) / 3 AS average FROM (SELECT range::DATE AS day FROM range(DATE '2025-03-01', DATE '2025-03-05', INTERVAL 1 DAY)) LEFT JOIN (SELECT time::DATE AS day, sum(value) AS eur FROM order_eur GROUP BY ALL) USING (day) QUALIFY day >= '2025-03-03' ORDER BY day
 SELECT time::DATE AS day, count(*) FILTER (status = 'failed') / count(*) AS failed FROM order_eur GROUP BY day ORDER BY day
 SELECT time, value FROM order_eur, (SELECT avg(value) AS mean, stddev_pop(value) AS deviation FROM order_eur) WHERE abs(value - mean) > 2 * deviation
+-- Generated names beside a translation
+SELECT generate_series(1, 2)::TEXT, {'a': {'b': 1}}.a.b, '{"a": 1}'::JSON ->> 'a'
+SELECT generate_series(DATE '2025-01-01', DATE '2025-01-02', INTERVAL '1 day')::DATE, 'abc'::VARCHAR(2)
+SELECT *, r AS whole FROM range(1) r, generate_series(1, 1) s, unnest([1]) u

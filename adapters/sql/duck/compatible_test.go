@@ -1,0 +1,85 @@
+package duck
+
+import (
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+)
+
+// TestFormerSettings runs a statement for each setting with it, and without it.
+func TestFormerSettings(t *testing.T) {
+	cases := map[string]struct{ expression, want string }{
+		"regex_match_operator_semantics": {"'web-10' ~ 'web-1'", "false"},
+		"lambda_syntax":                  {"list_transform([1], x -> x + 1)", "[2]"},
+		"error_on_division_by_zero":      {"coalesce(1 // 0, 1 % 0, -1)", "-1"},
+		"order_by_non_integer_literal":   {"(SELECT 1 ORDER BY true)", "1"},
+		"legacy_disable_null_type":       {"(SELECT column_type FROM (DESCRIBE SELECT NULL))", "INTEGER"},
+	}
+	all := formerSettings
+	t.Cleanup(func() { formerSettings = all })
+	complete := openForTest(t)
+	for name := range all {
+		c := cases[name]
+		sql := "SELECT (" + c.expression + ")::VARCHAR"
+		if got, _, err := complete.query(sql); got != c.want || err != nil {
+			t.Errorf("%s: %s=%s, %v, want %s", name, sql, got, err, c.want)
+		}
+		formerSettings = maps.Clone(all)
+		delete(formerSettings, name)
+		if got, _, _ := openForTest(t).query(sql); got == c.want {
+			t.Errorf("%s does not need %s", sql, name)
+		}
+	}
+}
+
+func TestWithHidesNoOtherStatement(t *testing.T) {
+	i := openForTest(t)
+	for _, hidden := range []string{
+		"COPY (SELECT 1) TO '/dev/null'", "DELETE FROM cpu RETURNING 1", "INSERT INTO cpu VALUES (1) RETURNING 1",
+		"UPDATE cpu SET value = 1 RETURNING 1",
+		"MERGE INTO cpu USING mem ON true WHEN MATCHED THEN DELETE RETURNING 1",
+	} {
+		for _, form := range []string{
+			"WITH x AS ($) FROM x", "WITH x AS ($) SELECT 1", "WITH x AS MATERIALIZED ($) SELECT 1",
+			"FROM (WITH x AS ($) SELECT 1)", "SELECT (WITH x AS ($) SELECT 1)", "DESCRIBE WITH x AS ($) SELECT 1",
+			"WITH y AS (WITH x AS ($) FROM x) SELECT 1 UNION SELECT 2", "WITH RECURSIVE x AS ($) SELECT 1",
+		} {
+			text := strings.Replace(form, "$", hidden, 1)
+			if _, err := i.parse(text); err == nil || fault.KindOf(err) != fault.Invalid {
+				t.Errorf("%s: %v, want it rejected", text, err)
+			}
+		}
+	}
+}
+
+func TestUnknownShapesAreRejected(t *testing.T) {
+	const text = "WITH x AS (SELECT abs(1) FROM cpu) FROM x"
+	i := openForTest(t)
+	for name, change := range map[string]func(query node){
+		"query":      func(query node) { query[keyType] = "DELETE_QUERY_NODE" },
+		"table":      func(query node) { query.child(keyFromTable)[keyType] = "MATCH_RECOGNIZE" },
+		"expression": func(query node) { query.item(keySelectList, 0)[keyClass] = "PATTERN" },
+		"key":        func(query node) { delete(query.item(keySelectList, 0), keyChildren) },
+	} {
+		parsed, err := i.parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		change(parsed.top().child(keyCTEMap).item(keyMap, 0).child(keyValue).child(keyQuery).child(keyNode))
+		if err := readTree(text, parsed); !errors.Is(err, errUnknownShape) {
+			t.Errorf("a tree with an unknown %s: %v", name, err)
+		}
+	}
+	for _, plan := range []node{
+		{keyType: "LOGICAL_TOP_N", keyOrders: []any{}},
+		{keyType: "LOGICAL_FILTER", keyExpressions: []any{map[string]any{keyExpressionClass: "BOUND_PATTERN"}}},
+		{keyExpressionClass: "BOUND_FUNCTION", keyType: compareEqual, "operands": []any{}},
+	} {
+		if err := new(run).readPlan(plan); !errors.Is(err, errUnknownShape) {
+			t.Errorf("the plan %v: %v", plan, err)
+		}
+	}
+}

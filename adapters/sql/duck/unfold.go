@@ -1,0 +1,89 @@
+package duck
+
+import "slices"
+
+// DuckDB's binder replaces a constant argument of a function by its value, so that a plan lacks the types and the
+// sources of its parts. An expression that depends on a parameter is not constant, and neither are those around it.
+
+const unfolded = "CASE WHEN $2::BOOLEAN THEN NULL ELSE $1 END"
+
+// isUnfolded reports whether an expression of a plan is such a wrapper. The parameters of clients are bound by then.
+func isUnfolded(n node) bool {
+	return n.text(keyType) == "CASE_EXPR" && n.item(keyCaseChecks, 0).child("when_expr").has("VALUE_PARAMETER")
+}
+
+// unfold wraps the foldedLeaves of a statement.
+func (r *run) unfold(probe node, matters func(node) bool) error {
+	parameter, err := r.renderer.parseExpression("$1")
+	if err != nil {
+		return err
+	}
+	for _, leaf := range foldedLeaves(probe, matters) {
+		wrapped, err := r.substitute(unfolded, []node{leaf, parameter})
+		if err != nil {
+			return err
+		}
+		wrapped.child(keyElseExpr)[keyAlias] = ""
+		leaf.replaceWith(wrapped)
+	}
+	return nil
+}
+
+// foldedLeaves returns the innermost operations of the constant expressions that would be folded with a part that
+// matters. It omits LIMIT and the arguments of table functions, which must be constants.
+func foldedLeaves(parsed node, matters func(node) bool) (leaves []node) {
+	names := setOf("current_date current_timestamp") // that stand for constants
+	var visit func(n, parent node)
+	visit = func(n, parent node) {
+		switch {
+		case n.text(keyType) == typeTableFunction, n.text(keyType) == "LIMIT_MODIFIER":
+		case !isOperation(n) || !isConstant(n, names):
+			n.each(func(child node) { visit(child, n) })
+		case isInnermost(n) && parent.text(keyClass) != "FUNCTION":
+		case isInnermost(n) && n.text(keyClass) == "CAST" && !matters(n.child(keyChild)): // its value keeps its offset
+		case hasPart(n, matters):
+			leaves = append(leaves, n.find(isInnermost)...)
+		}
+	}
+	parsed.walk(func(n node) {
+		for _, item := range nodes(n.list(keySelectList)) {
+			if alias := item.text(keyAlias); alias != "" && isConstant(item, names) {
+				names[foldCase(alias)] = true
+			}
+		}
+	})
+	visit(parsed, nil)
+	return leaves
+}
+
+// hasPart reports whether a part of an expression matches. It ignores the casts into which INTERVAL 1 DAY is parsed.
+func hasPart(n node, matches func(node) bool) (found bool) {
+	if castsTo(n, "BIGINT", "INTEGER") && n.child(keyChild).text(keyFunctionName) == "trunc" {
+		if count := n.child(keyChild).item(keyChildren, 0); castsTo(count, "DOUBLE") {
+			return hasPart(count.child(keyChild), matches)
+		}
+	}
+	n.each(func(part node) { found = found || hasPart(part, matches) })
+	return found || matches(n)
+}
+
+var operationClasses = setOf("FUNCTION CAST OPERATOR CASE COMPARISON CONJUNCTION BETWEEN")
+
+func isOperation(n node) bool { return operationClasses[n.text(keyClass)] }
+
+func isInnermost(n node) bool { return isOperation(n) && len(n.find(isOperation)) == 1 }
+
+// isConstant reports whether an expression depends on no columns other than those with these names.
+func isConstant(n node, names map[string]bool) bool {
+	switch class := n.text(keyClass); {
+	case class == typeColumn:
+		return len(n.list(keyColumnNames)) == 1 && names[foldCase(lastName(n))]
+	case isAggregateCall(n),
+		!isPlainCall(n),
+		!isOperation(n) && !slices.Contains([]string{"", "CONSTANT", "TYPE"}, class):
+		return false
+	}
+	constant := true
+	n.each(func(part node) { constant = constant && isConstant(part, names) })
+	return constant
+}
