@@ -86,7 +86,9 @@ type dailyJobs struct {
 	today time.Time // when those of the last day end
 }
 
-func (j dailyJobs) end(day int) time.Time { return j.today.Add(time.Duration(day+1-jobDays) * 24 * time.Hour) }
+func (j dailyJobs) end(day int) time.Time {
+	return j.today.Add(time.Duration(day+1-jobDays) * 24 * time.Hour)
+}
 
 func (j dailyJobs) write(day, jobs int) {
 	j.t.Helper()

@@ -53,14 +53,22 @@ func TestNaNsKeepTheirBits(t *testing.T) {
 		run  func(*testing.T, *node)
 		last int64 // the samples are at the times from 1 to last
 	}{
-		"flush": {func(t *testing.T, n *node) { flushNaNs(t, n.store, 3) }, 3},
+		"flush": {func(t *testing.T, n *node) {
+			t.Helper()
+			flushNaNs(t, n.store, 3)
+		}, 3},
 		"many flushes": {func(t *testing.T, n *node) {
+			t.Helper()
 			for at := int64(3); at <= 7; at++ {
 				flushNaNs(t, n.store, at)
 			}
 		}, 7},
-		"rewrite": {func(t *testing.T, n *node) { compactFully(t, n.store, true) }, 2},
+		"rewrite": {func(t *testing.T, n *node) {
+			t.Helper()
+			compactFully(t, n.store, true)
+		}, 2},
 		"deletion": {func(t *testing.T, n *node) {
+			t.Helper()
 			flushNaNs(t, n.store, 3, 4)
 			span, err := calendar.NewTimeRange(new(metric.Timestamp(4)), nil)
 			must(t, err)
