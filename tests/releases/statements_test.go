@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -156,7 +157,7 @@ func (s *server) resultOverHTTP(ctx context.Context, statement string) (a respon
 		_, err = io.Copy(io.Discard, r.Body)
 		return err
 	})
-	a.body = map[string]any{"columns": columns, "rows": rows, "warnings": fmt.Sprint(warnings)}
+	a.body = map[string]any{"columns": columns, "rows": rows, "warnings": strconv.Itoa(warnings)}
 	return a, err
 }
 

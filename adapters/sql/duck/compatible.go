@@ -17,9 +17,31 @@ var formerSettings = map[string]string{
 	"legacy_disable_null_type":       "true",
 }
 
+// formerMacros replace functions that have got other types or round in another way.
+var formerMacros = map[string]string{
+	"round_even": roundEven, "roundbankers": roundEven, "fmod": "(x, y) AS x - y * floor(x / y)",
+}
+
+const roundEven = "(x, n) AS if(abs(x) * power(10, n + 1) % 10 = 5, round(x / 2, n) * 2, round(x, n))"
+
 // keepMeaning changes the constructs for which DuckDB has no such setting. It sets mustRender if there are any.
 func (r *run) keepMeaning(parsed node) error {
+	for name, definition := range formerMacros {
+		if parsed.contains(func(n node) bool { return sameName(n.text(keyFunctionName), name) }) {
+			if err := r.db.create("CREATE MACRO " + name + definition); err != nil {
+				return err
+			}
+		}
+	}
 	changed, err := r.nameRowsStructs(parsed)
+	if err != nil {
+		return err
+	}
+	keepMicroseconds(parsed)
+	if parsed.contains(func(n node) bool { return n[wrapper] != nil }) {
+		err = r.rewriteEach(parsed, func(node) (string, []node) { return "", nil })
+		changed = true
+	}
 	for _, window := range parsed.find(hasVolatileOrder) {
 		window[keyArgOrders], window[keyOrders] = window[keyOrders], []any{}
 		window[keyStart], window[keyEnd] = "UNBOUNDED_PRECEDING", "UNBOUNDED_FOLLOWING"
@@ -33,6 +55,36 @@ func (r *run) keepMeaning(parsed node) error {
 		parsed[mustRender] = true
 	}
 	return err
+}
+
+// toMicroseconds converts the timestamps of other precisions, and leaves other types as they are.
+const toMicroseconds = "replace_type(replace_type(replace_type($1, NULL::TIMESTAMP_S, NULL::TIMESTAMP), " +
+	"NULL::TIMESTAMP_MS, NULL::TIMESTAMP), NULL::TIMESTAMP_NS, NULL::TIMESTAMP)"
+
+// keepMicroseconds wraps the operands for which DuckDB may choose an overload that returns nanoseconds: such
+// timestamps, and the dates of an average.
+func keepMicroseconds(parsed node) {
+	isCoarse := func(n node) bool { return castsTo(n, plainTimestamps[1:]...) || castsTo(n, "TIMESTAMP_NS") }
+	hasCoarse, dates := parsed.contains(isCoarse), map[string]bool{}
+	parsed.walk(func(n node) {
+		if castsTo(n, "DATE") && n.text(keyAlias) != "" {
+			dates[foldCase(n.text(keyAlias))] = true
+		}
+	})
+	parsed.walk(func(call node) {
+		name, operand := call.text(keyFunctionName), call.item(keyChildren, 0)
+		if isAtTimeZone(call) {
+			operand = call.item(keyChildren, 1)
+		}
+		isAverage := compensatedName(name) == compensatedAvg
+		switch {
+		case !isVariable(operand), sameName(lastName(operand), columnValue):
+		case isAverage && (castsTo(operand, "DATE") || dates[foldCase(lastName(operand))]):
+			wrap(operand, "replace_type($1, NULL::DATE, NULL::TIMESTAMP)")
+		case hasCoarse && (isAverage || name == "approx_quantile" || isAtTimeZone(call)) && !isAtTimeZone(operand):
+			wrap(operand, toMicroseconds)
+		}
+	})
 }
 
 // generators are the table functions whose column has their name.

@@ -115,7 +115,7 @@ func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 // formatColumns returns a select list over the result that formats what COPY would write in another way, or "" if there
 // is nothing. COPY has one format for all timestamps, which ends in Z.
 func (r *run) formatColumns(format statement.Format) (string, error) {
-	if format != statement.JSON && !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
+	if (format != statement.JSON || r.isFlat) && !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
 		return "", nil
 	}
 	columns, err := r.describe(r.sql)

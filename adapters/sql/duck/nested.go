@@ -10,6 +10,9 @@ import (
 // In JSON, a row such as (1, 2) is an object whose members have empty names, and only a column of timestamps has the
 // format of the API. DuckDB would write an array, and apply that format inside nested values and to all precisions.
 
+// respelledInJSON are the types of plans for which jsonOf may return SQL.
+var respelledInJSON = setOf("LIST ARRAY STRUCT TUPLE MAP UNION TIMESTAMP_S TIMESTAMP_SEC TIMESTAMP_MS TIMESTAMP_NS")
+
 // valueMark stands for the value in the SQL of jsonOf.
 const valueMark = "\x01"
 
@@ -75,7 +78,7 @@ func rowsAsObjects(kind mapping.LogicalType, value string, depth int) (sql strin
 var makesRows = setOf("row list_zip array_zip struct_values")
 
 // nameRowsStructs makes typeof, DESCRIBE and SUMMARIZE call the type of a row STRUCT, and not TUPLE. It reports whether
-// that changes the statement.
+// that changes the statement beyond wrappers.
 func (r *run) nameRowsStructs(parsed node) (changed bool, err error) {
 	if len(parsed.find(func(n node) bool { return makesRows[n.text(keyFunctionName)] })) == 0 {
 		return false, nil
@@ -97,9 +100,8 @@ func (r *run) nameRowsStructs(parsed node) (changed bool, err error) {
 		parsed[keyStatements] = outer[keyStatements]
 		changed = true
 	}
-	calls := parsed.find(func(n node) bool { return n.text(keyFunctionName) == "typeof" })
-	for _, call := range calls {
+	for _, call := range parsed.find(func(n node) bool { return n.text(keyFunctionName) == "typeof" }) {
 		wrap(call, renamed)
 	}
-	return changed || len(calls) > 0, r.rewriteEach(parsed, func(node) (string, []node) { return "", nil })
+	return changed, nil
 }

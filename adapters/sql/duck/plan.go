@@ -3,6 +3,7 @@ package duck
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,9 +131,7 @@ func readExpressionOfPlan(n node) {
 			n[part] = operands[i]
 		}
 	}
-	for key, value := range n.child(keyFunctionData) {
-		n[key] = value
-	}
+	maps.Copy(n, n.child(keyFunctionData))
 	for _, key := range []string{keyChildren, keyFunctionData, keyName, "arguments"} {
 		delete(n, key)
 	}

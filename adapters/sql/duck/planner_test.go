@@ -75,3 +75,18 @@ func TestImpliedBounds(t *testing.T) {
 	f("mem m ASOF JOIN cpu USING (time) WHERE m.time >= $t", 0)
 	f("mem m JOIN cpu c ON m.time = c.time OR c.value = 1 WHERE m.time >= $t", 0)
 }
+
+// TestFormatsKeepBounds covers to_char, which plans replace unless it formats a constant.
+func TestFormatsKeepBounds(t *testing.T) {
+	for condition, want := range map[string]string{
+		"time >= '1970-01-01 00:00:01' AND to_char(time, 'SS') = '02'":                             "n\n1\n",
+		"time >= to_char(timestamptz '1970-01-01 00:00:01', 'YYYY-MM-DD HH24:MI:SS')::timestamptz": "n\n2\n",
+	} {
+		s := newSource()
+		s.dialect = statement.PostgreSQL
+		got, err := run(t, s, "SELECT count(value * 2) AS n FROM mem WHERE "+condition, statement.CSV)
+		if got != want || err != nil || len(s.read) != 1 || s.read[0].From != time.Second.Microseconds() {
+			t.Errorf("%s: %q, %v after reading %v, want %q from second 1", condition, got, err, s.read, want)
+		}
+	}
+}

@@ -78,6 +78,7 @@ type run struct {
 	respells    bool // some references are replaced because it does not
 
 	streams bool // the plan neither joins, groups nor sorts
+	isFlat  bool // it has none of the types respelledInJSON
 
 	heldBytesLeft atomic.Int64
 	scans         atomic.Int64 // how many have begun
@@ -291,7 +292,7 @@ func (r *run) execute(start wire.Start) error {
 		return err
 	}
 	p := &planner{run: r, ctes: map[int]row{}}
-	if err := r.selectSamples(p); err != nil {
+	if err := r.selectSamples(p, parsed); err != nil {
 		return err
 	}
 	if parsed, err = r.rewrite(parsed); err != nil {

@@ -58,16 +58,17 @@ const obscuringOptimizers = "in_clause,column_lifetime,join_order,build_side_pro
 	"window_self_join,common_subplan,compressed_materialization,late_materialization"
 
 // selectSamples narrows each table to the samples that r.sql needs. Its plan is the last, so the views then read them.
-func (r *run) selectSamples(p *planner) error {
+func (r *run) selectSamples(p *planner, parsed node) error {
 	if len(r.tables) == 0 {
 		return nil
 	}
-	if err := r.db.exec("SET disabled_optimizers = " + quoteString(obscuringOptimizers)); err != nil {
+	hide, restore := r.formatStandIns(parsed)
+	if err := r.db.exec(hide + "SET disabled_optimizers = " + quoteString(obscuringOptimizers)); err != nil {
 		return err
 	}
 	// Without a plan all samples are needed. If the statement is invalid, running it reports why.
 	plan, errPlan := r.serializePlan(r.sql, "optimize := true, skip_null := true")
-	err := cmp.Or(r.db.exec("RESET disabled_optimizers"),
+	err := cmp.Or(r.db.exec(restore+"RESET disabled_optimizers"),
 		r.defineViews(func(t *table) string { return r.callFor(kindSamples, t) }))
 	if errors.Is(errPlan, errUnknownShape) {
 		return errPlan
@@ -76,6 +77,7 @@ func (r *run) selectSamples(p *planner) error {
 		return err
 	}
 	r.streams = !collectsRows(plan)
+	r.isFlat = !plan.contains(func(n node) bool { return respelledInJSON[n.text(keyID)] })
 	if r.zone != zoneUTC {
 		p.zoneOffset = zoneOffsetMax
 	}

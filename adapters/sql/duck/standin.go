@@ -119,3 +119,26 @@ func (r *run) standInMacro(f *tableFunction, tables map[string]*table) string {
 	}
 	return "(" + strings.Join(parameters, ", ") + ") AS TABLE FROM " + from
 }
+
+// formatMacros implement to_char, and have these parameters.
+var formatMacros = map[string]string{"pg_format_time": "t, minutes, f", "pg_format_number": "t, f"}
+
+// formatStandIns returns the statements that hide formatMacros from a plan, and that restore them. Their nested lambdas
+// make a plan cost more than the rest of a small statement. The stand-in fails, so DuckDB cannot fold it into a wrong
+// constant. A statement that formats a constant keeps them, since its value may bound a time. So does one with
+// TRY, which would fold the failure into NULL.
+func (r *run) formatStandIns(parsed node) (hide, restore string) {
+	needsThem := func(n node) bool {
+		return (bucketName(n) == "to_char" && !n.has(typeColumn)) || n.text(keyType) == "OPERATOR_TRY"
+	}
+	var create, drop strings.Builder
+	for name, parameters := range formatMacros {
+		if r.macros[name] && !parsed.contains(needsThem) {
+			create.WriteString(
+				"CREATE TEMP MACRO " + name + "(" + parameters + ") AS (chr(1) || t || f)::BOOLEAN::TEXT;",
+			)
+			drop.WriteString("DROP MACRO temp." + name + ";")
+		}
+	}
+	return create.String(), drop.String()
+}

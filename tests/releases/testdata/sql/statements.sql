@@ -260,3 +260,7 @@ SELECT time, value FROM order_eur, (SELECT avg(value) AS mean, stddev_pop(value)
 SELECT generate_series(1, 2)::TEXT, {'a': {'b': 1}}.a.b, '{"a": 1}'::JSON ->> 'a'
 SELECT generate_series(DATE '2025-01-01', DATE '2025-01-02', INTERVAL '1 day')::DATE, 'abc'::VARCHAR(2)
 SELECT *, r AS whole FROM range(1) r, generate_series(1, 1) s, unnest([1]) u
+-- Functions with further overloads
+SELECT round_even(45.55::DOUBLE, 1) AS a, roundbankers(45, -1) AS b, round_even(2.5, 0) AS c, fmod(1, 0.1) AS d
+SELECT avg(time::DATE) AS a, avg(d) AS b, avg(s) AS c, approx_quantile(s, 0) AS e FROM (SELECT time, time::DATE AS d, time::TIMESTAMP_S AS s FROM cpu)
+SELECT time::TIMESTAMP(0) AT TIME ZONE 'Asia/Tokyo' AS a, '2025-01-01'::TIMESTAMP_MS AT TIME ZONE 'Asia/Tokyo' AS b, time::TIMESTAMP_NS AT TIME ZONE 'Asia/Tokyo' AS c FROM cpu ORDER BY time LIMIT 1
