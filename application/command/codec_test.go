@@ -654,6 +654,17 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
+func TestDeletionAllocatesOnlyForItsBytes(t *testing.T) {
+	// The metric cpu, a range, no other metric, and a matcher that announces 100,000 values but has none.
+	body := []byte("\x03cpu\x00\x02\x00\x01\x04host\x01\xa0\x8d\x06")
+	var err error
+	header := command.Header{Kind: command.DeleteSeries}
+	allocated := mutate.Allocated(func() { _, err = command.DecodeDelete(header, body) })
+	if !errors.Is(err, command.ErrMalformed) || allocated > 1<<20 {
+		t.Errorf("%v after %d bytes", err, allocated)
+	}
+}
+
 func TestMutatedCommands(t *testing.T) {
 	_, valid := vectors()
 	mutate.Run(t, 100, func(data []byte) {

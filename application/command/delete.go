@@ -66,7 +66,7 @@ func DecodeDelete(h Header, body []byte) (outbound.Deletion, error) {
 	d.Metric = r.metric()
 	from, to := metric.Timestamp(r.Varint()), metric.Timestamp(r.Varint())
 	if h.Kind == DeleteSeries {
-		for range r.upTo(outbound.DeletionMetricsMax - 1) {
+		for range r.count(outbound.DeletionMetricsMax - 1) {
 			d.Others = append(d.Others, r.metric())
 		}
 		d.Matchers = r.matchers()
@@ -89,10 +89,10 @@ func (r *reader) metric() metric.Metric {
 }
 
 func (r *reader) matchers() metric.Matchers {
-	list := make([]metric.Matcher, r.upTo(metric.MatchersMax))
+	list := make([]metric.Matcher, r.count(metric.MatchersMax))
 	for i := range list {
 		list[i] = metric.Matcher{Key: r.string(metric.TagKeyBytesMax), Op: metric.MatcherOp(r.Byte())}
-		for range r.upTo(metric.MatcherValuesMax) {
+		for range r.count(metric.MatcherValuesMax) {
 			list[i].Values = append(list[i].Values, string(r.Take(r.upTo(BytesMax)))) // A pattern may be empty.
 		}
 	}
@@ -102,6 +102,9 @@ func (r *reader) matchers() metric.Matchers {
 	}
 	return matchers
 }
+
+// count reads the number of the items that follow. Each takes at least one byte, which bounds the allocation.
+func (r *reader) count(limit int) int { return r.upTo(uint64(min(limit, len(r.Rest)))) }
 
 // upTo reads a number that must not exceed a limit.
 func (r *reader) upTo(limit uint64) int {
