@@ -360,7 +360,8 @@ func TestSelectionsKeepResults(t *testing.T) {
 			narrowed++
 		}
 	}
-	if t.Logf("%d of %d statements were narrowed", narrowed, len(seeds)); narrowed < len(seeds)/3 {
-		t.Error("want at least a third")
+	// About 44 % are narrowed. Among 30 statements, chance gives less than a sixth once in 3,000 runs.
+	if t.Logf("%d of %d statements were narrowed", narrowed, len(seeds)); narrowed < len(seeds)/6 {
+		t.Error("want at least a sixth")
 	}
 }
