@@ -36,8 +36,18 @@ func flatDailySales(u *user, p *node.Process) {
 	u.wantText(panelStats, flat+flat+"600|−25 % from 800 a week before")
 	u.wantText("document.body.innerText.split('both periods end with yesterday').length - 1", "2")
 
-	// The reader is in another zone than the dashboard.
-	u.putDashboard(p, "months", "", savedChart{"Sales", "metric=daily&agg=sum&view=stat&zone=UTC&span=7d"})
+	const sum = "metric=daily&agg=sum&zone=UTC"
+	u.putDashboard(p, "spans", "", savedChart{"Week", sum + "&view=stat&span=7d"},
+		savedChart{"Day", sum + "&view=stat&span=1d"}, savedChart{"Compared", sum + "&view=stat&span=7d&compare=period"},
+		savedChart{"PromQL", "mode=promql&promql=sum_over_time(daily[$__range])&zone=UTC&view=stat&span=7d"},
+		savedChart{"Bars", sum + "&span=7d&window=1d&style=bars&figures=total"})
+	u.visit("#/dashboards?name=spans")
+	u.awaitPanels(panelStats, "700|100|700|unchanged from 700 the period before|700")
+	u.wantText("document.querySelector('.figure-list tbody td').textContent", "700")
+
+	// The reader and the first panel are in a zone in which the rows would be a day early.
+	u.putDashboard(p, "months", "", savedChart{"Timed", "metric=timed&agg=sum&span=7d&window=1d&zone=America/New_York"},
+		savedChart{"Sales", sum + "&view=stat&span=7d"})
 	defer u.moveTo("")
 	u.moveTo("America/New_York")
 	u.visit("#/dashboards?name=months")
@@ -48,7 +58,19 @@ func flatDailySales(u *user, p *node.Process) {
 	first := today.AddDate(0, 0, 1-today.Day())
 	last := first.AddDate(0, 0, -1)
 	grouped := func(days int) string { return fmt.Sprintf("%d,%03d", days/10, days%10*100) }
-	u.see(grouped(last.Day()), grouped(last.AddDate(0, 0, -last.Day()).Day())+" the period before", "UTC")
+	u.see(grouped(last.Day()), grouped(last.AddDate(0, 0, -last.Day()).Day())+" the period before",
+		"The windows are those of UTC", last.Format("Jan 2, 2006"))
+	u.choose("period", "yesterday")
+	u.awaitPanels(panelStats, "100|unchanged from 100 the period before")
+
+	u.putDashboard(p, "new", "", statOf("One", "1"))
+	u.visit("#/dashboards?name=new")
+	u.click("Add a panel")
+	u.press("daily" + kb.Enter)
+	u.choose("agg", "sum")
+	u.click("Stat")
+	u.click("Save")
+	u.awaitPanels(panelStats, "1|9,900")
 }
 
 func endedSeries(u *user, p *node.Process) {

@@ -157,7 +157,7 @@ func (c salesChart) want(zone *time.Location) map[string]int {
 			for i, amount := range amounts {
 				day := c.first.AddDate(0, 0, i).In(zone)
 				title := day.Format("Jan 2, 2006")
-				if c.inUTC {
+				if c.inUTC && zone != time.UTC {
 					title += day.Format(", 15:04:05 – ") + day.Add(24*time.Hour).Format("Jan 2, 15:04")
 				}
 				if isCut && i == len(amounts)-1 {

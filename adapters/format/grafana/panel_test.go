@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/chartparams"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 )
 
@@ -60,6 +62,7 @@ func TestPanels(t *testing.T) {
 		var lines []string
 		for _, chart := range result.Dashboard.Charts[1:] {
 			lines = append(lines, linesOf(t, chart.Queries)...)
+			lines = append(lines, chartparams.Check(chart.Queries, time.Now())...) // the console reads all of it
 		}
 		for _, r := range result.Omitted {
 			lines = append(lines, "omitted: "+r.Reason)

@@ -2,13 +2,13 @@
 
 import { now } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
-import { moment } from "../base/format.js";
+import { moment, period } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
 import { canCompare, comparisons } from "../query/comparison.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
 import { metricsOf, namesAllMetrics } from "../query/languages.js";
 import { dependsOnZone, hasRange, moves, queries, range, read } from "../query/query.js";
-import { isOpen, rangeNameOf } from "../query/range.js";
+import { calendarNameOf, isOpen, rangeNameOf } from "../query/range.js";
 import { chosenIn } from "../query/variables.js";
 import { copyButton, el, escapeControls, keepFocus, options, update } from "../widgets/dom.js";
 import { canRefresh, comparisonSelect, timeRange, zoomed } from "../widgets/times.js";
@@ -166,13 +166,16 @@ export class Board {
   }
 
   // zoneFor returns the zone that the dashboard was saved with, or that a URL names, or null. A panel such as "last 7d"
-  // is the same in all zones, so its own counts only once the reader chooses days.
+  // is the same in all zones, so its own counts only once the reader chooses days. Plain dates are saved with UTC, and
+  // come first: in another zone they would be off by a day, and other panels only by hours, with a warning.
   zoneFor(parameters) {
+    const choosesDays = isPeriod(parameters.get("from") ?? "") || Boolean(this.compare);
+    const needsUTC = ({ savedZone, template: { span, from } }) =>
+      savedZone === "UTC" && (choosesDays || span === "all" || isPeriod(from));
+    if (this.panels.some(needsUTC)) return "UTC";
     const zoned = this.panels.filter(({ zone }) => zone !== null);
-    const leading = zoned.find((panel) => panel.zone === "UTC" && panel.template.span === "all") ?? // plain dates
-      zoned.find(({ window }) => window !== "auto") ?? zoned[0];
-    const needsDays = isPeriod(parameters.get("from") ?? "") || Boolean(this.compare);
-    const saved = needsDays ? this.panels.map(({ savedZone }) => savedZone).find(Boolean) : undefined;
+    const leading = zoned.find(({ window }) => window !== "auto") ?? zoned[0];
+    const saved = choosesDays ? this.panels.map(({ savedZone }) => savedZone).find(Boolean) : undefined;
     return leading?.zone ?? parameters.get("zone") ?? saved ?? null;
   }
 
@@ -242,8 +245,8 @@ export class Board {
     const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
     const isPaused = canRefresh(this.shownTime) && this.intervals().every((interval) => interval === "");
     const parts = [
-      this.editor === null && "built in", this.parameters.has("kiosk") && this.hiddenRange(), isPaused && "paused",
-      `${state} ${time} ${zoneName()}`,
+      this.editor === null && "built in", this.parameters.has("kiosk") && this.hiddenRange(), this.calendarDays(),
+      isPaused && "paused", `${state} ${time} ${zoneName()}`,
     ];
     update(this.note, parts.filter(Boolean).join(" · "));
     this.note.classList.toggle("problem", this.showsHistory || isPaused);
@@ -254,6 +257,13 @@ export class Board {
     if ((this.differ && this.override === null) || isOpen(this.shownTime)) return "";
     const { from, to } = range(this.shownTime);
     return rangeNameOf(this.shownTime) ?? `${moment(from)} – ${moment(to)}`;
+  }
+
+  // calendarDays names the dates of a period such as last month.
+  calendarDays() {
+    if ((this.differ && this.override === null) || calendarNameOf(this.shownTime) === undefined) return "";
+    const { from, to } = range(this.shownTime);
+    return [...new Set([from, to].map((start) => period({ start }, "1d")))].join(" – ");
   }
 
   // allPanels includes the repetitions and the enlarged one.

@@ -1,5 +1,6 @@
 // A panel of a dashboard: lines, a table or a stat. Its title leads to Explore, unless a dashboard enlarges it.
 
+import { isPeriod } from "../base/calendartime.js";
 import { duration, moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { parseColumns } from "../query/columns.js";
@@ -201,6 +202,8 @@ export class Panel {
     const warnings = new Set([...this.typos.warnings, ...results.flatMap((result) => result.warnings ?? [])]);
     if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
       warnings.add(`The windows are those of ${zoneName()}. Explore has those of ${this.zone}.`);
+    } else if (this.savedZone !== null && this.savedZone !== zoneName() && isPeriod(this.query.from)) {
+      warnings.add(`The days are those of ${zoneName()}, and not of ${this.savedZone}.`);
     }
     if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");
     const unknown = undefinedIn(this.template, this.chosen);

@@ -37,8 +37,17 @@ export function editPanel(saved, board, onSave) {
     drawing.look = lookOf({ ...looks[drawing.look], ...look });
     element.querySelector("[name=look]").value = drawing.look;
     run();
+    if (saved === null) fitting = fitRange();
   });
   const { drafts } = list;
+  let fitting;
+  // The last hour has no rows with plain dates, so they start with all data, as in Explore.
+  const fitRange = async () => {
+    if (time.range !== "auto" || !await hasDates(together(drafts)).catch(() => false) || time.range !== "auto") return;
+    const select = element.querySelector("[name=range]");
+    select.value = "all data";
+    select.dispatchEvent(new Event("change", { bubbles: true }));
+  };
 
   const edited = (zone = chart.zone) => {
     const { view, min, max, figures, own_range } = chart;
@@ -77,6 +86,7 @@ export function editPanel(saved, board, onSave) {
   const title = saved === null ? "Add a panel" : "Edit the panel";
   const save = async () => {
     list.commit();
+    await fitting;
     const refits = saved === null || time.range !== ranges.current;
     return onSave(edited(refits && await hasDates(read(edited().questions)) ? "UTC" : chart.zone));
   };

@@ -4,7 +4,7 @@ import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
 import { warningsOf } from "./caveats.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
-import { untilLastDay } from "./dates.js";
+import { fitToDates } from "./dates.js";
 import { withEarlier } from "./earlier.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
 import { fetchHostNames } from "./hostnames.js";
@@ -88,7 +88,7 @@ function sqlRowsOf(all, results) {
 }
 
 function runAll(all, ends, convert, signal) {
-  return Promise.all(all.map(async (query) => run(await untilLastDay(resolved(query, ends), signal), convert, signal)));
+  return Promise.all(all.map(async (query) => run(await fitToDates(resolved(query, ends), signal), convert, signal)));
 }
 
 // run sends the requests of a prepared query. It returns them, the response or failure, the series that convert finds
@@ -121,7 +121,7 @@ async function run(query, convert, signal) {
     const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
-      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission, query.remark,
+      ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission, ...query.remarks ?? [],
       collapsed > 0 && `This view omits ${counted(collapsed, "value")} of the statement. Table has all rows.`,
       unanalyzed && `The unit and the last value may be wrong, since the analysis failed: ${unanalyzed.message}`,
       unmeasured && `The window may be too short for the samples: ${unmeasured.message}`,
