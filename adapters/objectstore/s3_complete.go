@@ -34,14 +34,15 @@ func completionOf(ctx context.Context) *completion {
 	return c
 }
 
-// complete joins the parts. Some services confirm a repeated request while they still work on the first, which may yet
-// fail, so a repeated one counts only once the object exists.
+// complete joins the parts. While they still work on the first request, some services confirm a repetition, and others
+// no longer know the upload. Neither says how the first will end, so then only the object counts.
 func (u *upload) complete(ctx context.Context, options minio.PutObjectOptions) error {
 	b := u.store
 	c := &completion{timeout: b.stallTimeout * time.Duration(joinStallsMin+u.bytes/joinBytesPerStall)}
 	attempts := context.WithValue(ctx, completionKey{}, c)
 	_, err := b.client.CompleteMultipartUpload(attempts, b.name, u.key, u.id, u.parts, options)
-	if err == nil && c.attempts.Load() > 1 {
+	isUndecided := err == nil || minio.ToErrorResponse(err).Code == minio.NoSuchUpload
+	if isUndecided && c.attempts.Load() > 1 {
 		err = u.awaitObject(ctx, c.timeout)
 	}
 	if err == nil {
@@ -66,5 +67,5 @@ func (u *upload) awaitObject(ctx context.Context, timeout time.Duration) error {
 			return ctx.Err()
 		}
 	}
-	return fmt.Errorf("the service confirmed a repeated request to join the parts, but has no object after %v", timeout)
+	return fmt.Errorf("the request to join the parts had to be repeated, and the service has no object after %v", timeout)
 }

@@ -48,14 +48,17 @@ func TestRepeatedCompletionNeedsItsObject(t *testing.T) {
 			t.Errorf("error=%v and %d uploads left, want a missing object and none", err, server.Uploads())
 		}
 	})
-	t.Run("the object comes late", func(t *testing.T) {
-		t.Parallel()
-		const misses = 3
-		store, server := withStallTimeout(t, time.Second,
-			cut, s3test.Fault{Effect: s3test.ProxyNotFound, Op: s3test.Head, After: 1, Times: misses})
-		check(t, store.Create(t.Context(), "a", writing(content(1, 150))), nil)
-		if got := server.Requests(s3test.Head); got < misses+2 {
-			t.Errorf("the upload ended after %d looks for the object, before it was visible", got)
-		}
-	})
+	for _, repetition := range []s3test.Effect{s3test.Slow, s3test.NoSuchUpload} {
+		t.Run("the object comes late after "+string(repetition), func(t *testing.T) {
+			t.Parallel()
+			const misses = 3
+			store, server := withStallTimeout(t, time.Second,
+				cut, s3test.Fault{Effect: repetition, Op: s3test.Complete},
+				s3test.Fault{Effect: s3test.ProxyNotFound, Op: s3test.Head, After: 1, Times: misses})
+			check(t, store.Create(t.Context(), "a", writing(content(1, 150))), nil)
+			if got := server.Requests(s3test.Head); got < misses+2 {
+				t.Errorf("the upload ended after %d looks for the object, before it was visible", got)
+			}
+		})
+	}
 }

@@ -45,6 +45,7 @@ const (
 	CutResponse   Effect = "cut response"   // closes the connection in the middle of the response's body
 	StallResponse Effect = "stall response" // sends half of the response's body, and then nothing
 	ConfirmOnly   Effect = "confirm only"   // responds to Complete with success, but creates no object
+	NoSuchUpload  Effect = "no such upload" // executes Complete, but responds that the upload is unknown
 
 	RefuseConditions Effect = "refuse conditions" // responds 501 NotImplemented to a request with If-None-Match
 	IgnoreConditions Effect = "ignore conditions" // executes the request without its If-None-Match
@@ -127,6 +128,9 @@ func (s *Server) serveWithFaults(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusOK, "InternalError")
 	case ConfirmOnly:
 		w.Write([]byte("<CompleteMultipartUploadResult><Bucket>bucket</Bucket></CompleteMultipartUploadResult>"))
+	case NoSuchUpload:
+		s.serve(httptest.NewRecorder(), r, op, key)
+		writeError(w, http.StatusNotFound, "NoSuchUpload")
 	case RefuseConditions:
 		if r.Header.Get("If-None-Match") != "" {
 			writeError(w, http.StatusNotImplemented, "NotImplemented")
