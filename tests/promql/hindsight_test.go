@@ -38,7 +38,7 @@ func scoreIncidents(t *testing.T, count uint64, draw func(uint64, runKind) *inci
 		count = 4
 	}
 	first := testseed.Get(t)
-	buffered, mixed = &score{t: t}, &score{t: t}
+	buffered, mixed = &score{t: t, isSample: first != 1}, &score{t: t, isSample: first != 1}
 	for n, end := first, first+testseed.Cases(t, count); n < end; n++ {
 		var runs traces
 		for kind := range runs {
@@ -68,6 +68,8 @@ func (tr *trace) during(name string, from, until float64) []period {
 // score counts the errors of many outages.
 type score struct {
 	t *testing.T
+	// isSample is false for the incidents of the fixed seed, whose errors do not vary by chance.
+	isSample bool
 	// digest is of the times at which alerts were notified as firing and as resolved. A refactoring must not change it.
 	digest uint32
 
@@ -95,7 +97,13 @@ func (s *score) String() string {
 func (s *score) check(missedMax, falseMax, unpushedDelayMax float64) {
 	s.t.Helper()
 	pages := float64(max(s.pages, 150)) // One incident often has several errors, which would fail a short run.
-	exceeds := func(count int, fraction float64) bool { return float64(count) > math.Ceil(fraction*pages) }
+	exceeds := func(count int, fraction float64) bool {
+		allowed := fraction * pages
+		if s.isSample {
+			allowed += 3 * math.Sqrt(allowed) // standard deviations of such a count
+		}
+		return float64(count) > math.Ceil(allowed)
+	}
 	if exceeds(s.missed+s.late+s.brief, missedMax) || exceeds(s.falsePages+s.repeated, falseMax) ||
 		s.falseResolutions > 0 || s.wrongResults > 0 || s.unpushedDelay > unpushedDelayMax {
 		s.t.Error("too many errors: ", s)
