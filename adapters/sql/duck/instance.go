@@ -139,7 +139,7 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(i.registerTimeCasts(), i.registerSums(), i.parser.open(i.db)); err != nil {
+	if err := errors.Join(i.registerTimeCasts(), i.registerSums(), i.registerMath(), i.parser.open(i.db)); err != nil {
 		i.close()
 		return nil, err
 	}

@@ -50,6 +50,7 @@ func rowsAsObjects(kind mapping.LogicalType, value string, depth int) (sql strin
 	case mapping.TypeArray:
 		sql = toJSON(each(value, mapping.ArrayTypeChildType(kind)))
 	case mapping.TypeMap:
+		convert(mapping.MapTypeKeyType(kind), value) // keys become strings, but may be times
 		sql = toJSON(
 			"map(map_keys(" + value + "), " + each("map_values("+value+")", mapping.MapTypeValueType(kind)) + ")",
 		)

@@ -1,11 +1,14 @@
 package duck
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // DuckDB's binder replaces a constant argument of a function by its value, so that a plan lacks the types and the
 // sources of its parts. An expression that depends on a parameter is not constant, and neither are those around it.
 
-const unfolded = "CASE WHEN $2::BOOLEAN THEN NULL ELSE $1 END"
+const unfolded = "CASE WHEN $1::BOOLEAN THEN NULL END" // with the expression after ELSE
 
 // isUnfolded reports whether an expression of a plan is such a wrapper. The parameters of clients are bound by then.
 func isUnfolded(n node) bool {
@@ -14,16 +17,14 @@ func isUnfolded(n node) bool {
 
 // unfold wraps the foldedLeaves of a statement.
 func (r *run) unfold(probe node, matters func(node) bool) error {
-	parameter, err := r.renderer.parseExpression("$1")
-	if err != nil {
-		return err
-	}
 	for _, leaf := range foldedLeaves(probe, matters) {
-		wrapped, err := r.substitute(unfolded, []node{leaf, parameter})
+		wrapped, err := r.renderer.parseExpression(unfolded)
 		if err != nil {
 			return err
 		}
-		wrapped.child(keyElseExpr)[keyAlias] = ""
+		inner := maps.Clone(leaf) // its parts may be leaves too
+		inner[keyAlias] = ""
+		wrapped[keyElseExpr] = map[string]any(inner)
 		leaf.replaceWith(wrapped)
 	}
 	return nil
@@ -53,6 +54,11 @@ func foldedLeaves(parsed node, matters func(node) bool) (leaves []node) {
 		}
 	})
 	visit(parsed, nil)
+	for _, call := range parsed.find(func(n node) bool { return isMacro(n.text(keyFunctionName)) && matters(n) }) {
+		if first := call.item(keyChildren, 0); first != nil && stringOf(first) == "" && isConstant(first, names) {
+			leaves = append(leaves, first) // the macro would fold even a literal
+		}
+	}
 	return leaves
 }
 

@@ -264,3 +264,8 @@ SELECT *, r AS whole FROM range(1) r, generate_series(1, 1) s, unnest([1]) u
 SELECT round_even(45.55::DOUBLE, 1) AS a, roundbankers(45, -1) AS b, round_even(2.5, 0) AS c, fmod(1, 0.1) AS d
 SELECT avg(time::DATE) AS a, avg(d) AS b, avg(s) AS c, approx_quantile(s, 0) AS e FROM (SELECT time, time::DATE AS d, time::TIMESTAMP_S AS s FROM cpu)
 SELECT time::TIMESTAMP(0) AT TIME ZONE 'Asia/Tokyo' AS a, '2025-01-01'::TIMESTAMP_MS AT TIME ZONE 'Asia/Tokyo' AS b, time::TIMESTAMP_NS AT TIME ZONE 'Asia/Tokyo' AS c FROM cpu ORDER BY time LIMIT 1
+-- Rounding and domains
+SELECT round(21.15::DOUBLE, 1) AS a, round(2.675::DOUBLE, 2) AS b, round(1e308, 5) AS c, round(1.45::FLOAT, 1) AS d, round(sum(round(range / 100, 1))) AS e FROM range(10000)
+SELECT round(7, 1) AS a, round(7, 1) / 2 AS b, round(100, 2) / count(*) AS c FROM cpu
+SELECT count(try(ln(value - 10))) AS a, count(try(sqrt(value - 10))) AS b, try(log(1, 5)) AS c, try(asin(2)) AS d, log(2, 8) AS e, ln(2) AS f, cot(1) AS g, gamma(4.5) AS h FROM cpu
+SELECT histogram(date_trunc('day', time)) AS h FROM cpu
