@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +29,9 @@ type balancedMocks struct {
 	t       *testing.T
 	client  *node.Client
 	servers []*httptest.Server
+
+	unready      atomic.Bool
+	failedChecks atomic.Int64
 }
 
 func newBalancedMocks(t *testing.T) *balancedMocks {
@@ -40,6 +45,10 @@ func newBalancedMocks(t *testing.T) *balancedMocks {
 	config := substitute(t, readPage(t, "deploy/haproxy.cfg"), "bind :80", "bind "+address)
 	for i := range 3 {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/readyz" && b.unready.Load() {
+				b.failedChecks.Add(1)
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
 			bytes, _ := io.Copy(io.Discard, r.Body) // The caller checks the size.
 			_, _ = fmt.Fprint(w, i, bytes)
 		}))
@@ -131,5 +140,19 @@ func TestBalancerKeepsQueriesOnOneNode(t *testing.T) {
 		if got := b.serverOf(http.MethodPost, "/api/v1/query", form(i)); homes[i] != 0 && got != homes[i] {
 			t.Errorf("query %d has left its running node %d for %d", i, homes[i], got)
 		}
+	}
+
+	b.servers[1].Close() // Without a quorum the last node is not ready, but serves level=none.
+	b.unready.Store(true)
+	if err := fleet.Await(t.Context(), time.Minute, func(context.Context) error {
+		if b.failedChecks.Load() < 4 {
+			return errors.New("the checks have not noticed it")
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 12 {
+		b.serverOf(http.MethodGet, "/api/v1/query?"+form(i), "")
 	}
 }
