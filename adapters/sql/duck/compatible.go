@@ -38,6 +38,7 @@ func (r *run) keepMeaning(parsed node) error {
 		return err
 	}
 	keepMicroseconds(parsed)
+	parsed.walk(keepTypes)
 	if parsed.contains(func(n node) bool { return n[wrapper] != nil }) {
 		err = r.rewriteEach(parsed, func(node) (string, []node) { return "", nil })
 		changed = true
@@ -85,6 +86,22 @@ func keepMicroseconds(parsed node) {
 			wrap(operand, toMicroseconds)
 		}
 	})
+}
+
+// keepTypes casts the result of date_part with a unit from a column, which DuckDB makes a DOUBLE, and the arguments of
+// concat_ws, which would join the elements of a list.
+func keepTypes(call node) {
+	switch name, arguments := call.text(keyFunctionName), nodes(call.list(keyChildren)); {
+	case len(arguments) < 2:
+	case (name == "date_part" || name == "datepart") && arguments[0].has(typeColumn) && isPlainCall(call):
+		wrap(call, "replace_type($1, NULL::DOUBLE, NULL::BIGINT)")
+	case name == "concat_ws":
+		for _, argument := range arguments[1:] {
+			if isVariable(argument) && !argument.has("STAR") {
+				wrap(argument, "$1::VARCHAR")
+			}
+		}
+	}
 }
 
 // generators are the table functions whose column has their name.

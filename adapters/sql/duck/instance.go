@@ -31,6 +31,7 @@ import (
 // Options bound an instance.
 type Options struct {
 	MemoryBytesMax int64  // of the data that DuckDB accounts for
+	BorrowBytesMax int64  // that it may use in addition
 	Threads        int    // worker threads
 	Output         string // the file that receives the result, such as /dev/stdout
 }
@@ -77,7 +78,7 @@ func (o Options) config() map[string]string {
 		"threads":                       "1", // until startWorkers
 		"async_threads":                 "0", // for files, by default four for each CPU
 		"storage_compatibility_version": treeFormat,
-		"memory_limit":                  strconv.FormatInt(o.MemoryBytesMax, 10) + "B",
+		"memory_limit":                  strconv.FormatInt(o.MemoryBytesMax+o.BorrowBytesMax, 10) + "B",
 		"temp_directory":                "",
 		"autoinstall_known_extensions":  "false",
 		"autoload_known_extensions":     "false",
@@ -139,7 +140,8 @@ func open(o Options) (*instance, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(i.registerTimeCasts(), i.registerSums(), i.registerMath(), i.parser.open(i.db)); err != nil {
+	if err := errors.Join(i.registerTimeCasts(), i.registerSums(), i.registerMath(), i.registerEpochMS(),
+		i.parser.open(i.db)); err != nil {
 		i.close()
 		return nil, err
 	}

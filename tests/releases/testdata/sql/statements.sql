@@ -269,3 +269,5 @@ SELECT round(21.15::DOUBLE, 1) AS a, round(2.675::DOUBLE, 2) AS b, round(1e308, 
 SELECT round(7, 1) AS a, round(7, 1) / 2 AS b, round(100, 2) / count(*) AS c FROM cpu
 SELECT count(try(ln(value - 10))) AS a, count(try(sqrt(value - 10))) AS b, try(log(1, 5)) AS c, try(asin(2)) AS d, log(2, 8) AS e, ln(2) AS f, cot(1) AS g, gamma(4.5) AS h FROM cpu
 SELECT histogram(date_trunc('day', time)) AS h FROM cpu
+SELECT epoch_ms(t) AS a, epoch_ms(t::TIMESTAMPTZ) AS b, epoch_ms(t::TIME) AS c, epoch_ms(t::TIMESTAMP_NS) AS d, epoch_ms(t - TIMESTAMP '1970-01-01') AS e, epoch_ms(t::DATE) AS f, epoch_ms(t::TIMESTAMP_S) AS g, t::TIMESTAMP_MS AS h, t::TIMESTAMP_S AS i FROM (VALUES (TIMESTAMP '1970-01-01 23:59:59.9995'), ('1969-12-31 23:59:59.4994'), ('1969-12-31 23:59:59.5'), ('1970-01-01 00:00:00.5005'), (NULL)) v(t) ORDER BY t
+SELECT epoch_ms('infinity'::TIMESTAMP) AS a, epoch_ms(1500) AS b, date_part(unit, DATE '2024-02-29'), concat_ws('-', unit, [1, 2], NULL, 1.5) FROM (VALUES ('day'), ('year')) v(unit)
