@@ -147,7 +147,10 @@ var queryLimits = []limit{
 	{"tags of a metric that is such a table, " +
 		"or is requested as CSV or Parquet", statement.TagsMax, statement.ErrTooWide},
 	{"statements that run at once on a node; further ones wait", analysis.RunningMax, analysis.ErrTimeout},
-	{"memory of a statement: an eighth of all, at most", ByteSize(statementMemoryMax), statement.ErrTooLarge},
+	{
+		"memory of a statement, more while others leave it: an eighth of all, at most",
+		ByteSize(statementMemoryMax), statement.ErrTooLarge,
+	},
 	{"its unread result: 1/64 of all, at most", ByteSize(resultsMemoryMax / spool.ResultDivisor), spool.ErrSlowClient},
 	{"memory of the processes of all statements: three eighths of all, at most", ByteSize(
 		process.ResidentFactor * statementMemoryMax,

@@ -39,6 +39,7 @@ func RunChild() int {
 	missing := confine()
 	db, err := duck.Open(duck.Options{
 		MemoryBytesMax: setup.MemoryBytesMax, Threads: setup.Threads, Output: "/dev/stdout",
+		BorrowBytesMax: (ResidentFactor - 1) * setup.MemoryBytesMax, // watchMemory decides whether it may keep them
 	})
 	if err != nil {
 		return failed(err)

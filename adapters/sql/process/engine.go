@@ -44,7 +44,8 @@ const (
 
 // Options configure an Engine.
 type Options struct {
-	// MemoryBytesMax bounds DuckDB's memory for one statement. All other limits on memory are multiples of it.
+	// MemoryBytesMax is DuckDB's memory for one statement, which may use more while others leave it. All limits on
+	// memory are multiples of it.
 	MemoryBytesMax int64
 	// Account is charged with the memory of the running processes. It may be nil.
 	Account aggregate.MemoryBudget
@@ -79,8 +80,7 @@ func New(o Options) *Engine {
 	threads := max(1, min(int64(o.Threads), o.MemoryBytesMax/workerBytesMin))
 	setup := wire.Setup{
 		Threads: int(threads), MemoryBytesMax: o.MemoryBytesMax,
-		ProcessBytesMax: o.MemoryBytesMax + duck.HeldBytesMax(o.MemoryBytesMax) + pageBytes + overheadBytes +
-			threads*workerStackBytes,
+		ProcessBytesMax: ResidentFactor*o.MemoryBytesMax + pageBytes + overheadBytes + threads*workerStackBytes,
 	}
 	return &Engine{options: o, pool: newPool(setup, o.IdleBytesMax, o.IdleAccount)}
 }

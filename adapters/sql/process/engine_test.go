@@ -129,6 +129,19 @@ func TestPromQLResultsAreBounded(t *testing.T) {
 	}
 }
 
+// TestLoneStatementUsesAllMemory computes a median whose values take more than the memory of one statement.
+func TestLoneStatementUsesAllMemory(t *testing.T) {
+	s, err := statement.New("SELECT median(range) AS m FROM range(8000000)", statement.CSV)
+	var got strings.Builder
+	if err == nil {
+		e := process.New(process.Options{MemoryBytesMax: 64 << 20, Threads: 1})
+		err = e.RunStatement(t.Context(), s, source{}, &got)
+	}
+	if want := "m\n3999999.5\n"; got.String() != want || err != nil {
+		t.Errorf("%q, %v, want %q", got.String(), err, want)
+	}
+}
+
 // TestRunawayStatementsEnd covers statements that would exhaust a machine's memory or run forever.
 func TestRunawayStatementsEnd(t *testing.T) {
 	tier.Slow(t)

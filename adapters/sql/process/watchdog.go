@@ -18,8 +18,8 @@ const (
 // watchMemory returns statement.ErrTooLarge once all processes together exceed their limit and this one uses more than
 // half of it, and the error of Options.Account if that cannot cover the process. Otherwise it runs until ctx ends.
 //
-// DuckDB does not account for all of its memory, such as the values that median() keeps. The limit that the kernel
-// enforces on a process includes address space that is never used, so it is too high to protect a small container.
+// DuckDB does not account for all of its memory, and knows of no other statement. The limit that the kernel enforces
+// on a process includes address space that is never used, so it is too high to protect a small container.
 func (e *Engine) watchMemory(ctx context.Context, pid int) (peakBytes int64, err error) {
 	limit := ResidentFactor * e.options.MemoryBytesMax
 	var own int64
