@@ -1,6 +1,8 @@
 package duck
 
 /*
+#include <stdint.h>
+
 void raftmetrics_epoch_ms(void *, void *, void *);
 */
 import "C"
