@@ -2,15 +2,18 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,7 +36,11 @@ type event struct {
 
 // result has what this program reads of a response.
 type result struct {
-	Errors       []struct{ ID, Reason string }
+	Code   string
+	Errors []struct {
+		Index      int
+		ID, Reason string
+	}
 	Aggregations struct{ Count, Sum float64 }
 }
 
@@ -61,15 +68,18 @@ func (c *client) attempt(ctx context.Context, method, path string, body []byte) 
 	if err := errors.Join(err, response.Body.Close()); err != nil {
 		return r, time.Second, err
 	}
+	for _, warning := range response.Header.Values("X-RaftMetrics-Warning") {
+		fmt.Fprintln(os.Stderr, "warning:", warning)
+	}
 	var pause time.Duration
 	switch status := response.StatusCode; {
 	case status < http.StatusMultipleChoices:
 		err = json.Unmarshal(text, &r)
 		return r, 0, err
-	case status == http.StatusUnprocessableEntity:
-		var partial struct{ Error result }
-		if json.Unmarshal(text, &partial) == nil && partial.Error.Errors != nil { // The other events are stored.
-			return partial.Error, 0, nil
+	case status == http.StatusBadRequest, status == http.StatusUnprocessableEntity:
+		var failure struct{ Error result }
+		if json.Unmarshal(text, &failure) == nil && failure.Error.Errors != nil { // It names the events at fault.
+			return failure.Error, 0, nil
 		}
 	case status >= http.StatusInternalServerError,
 		status == http.StatusRequestTimeout,
@@ -99,42 +109,66 @@ func (c *client) call(ctx context.Context, method, path string, body []byte) (re
 	}
 }
 
-// send stores a batch, and returns how many of its events were rejected.
-func (c *client) send(ctx context.Context, events []event) (rejected int, err error) {
-	body, err := json.Marshal(events)
-	if err != nil {
-		return 0, err
+// send stores the valid events of a batch, and returns how many others it has reported.
+func (c *client) send(ctx context.Context, batch []event) (rejected int, err error) {
+	var events [][]byte
+	for _, e := range batch {
+		encoded, err := json.Marshal(e)
+		if err != nil { // as for NaN
+			fmt.Fprintf(os.Stderr, "set aside %+v: %v\n", e, err)
+			rejected++
+			continue
+		}
+		events = append(events, encoded)
 	}
-	r, err := c.call(ctx, http.MethodPost, "/metrics", body)
-	for _, e := range r.Errors {
-		fmt.Fprintf(os.Stderr, "rejected %s: %s\n", e.ID, e.Reason)
+	for len(events) > 0 {
+		r, err := c.call(ctx, http.MethodPost, "/metrics", fmt.Appendf(nil, "[%s]", bytes.Join(events, []byte(","))))
+		rejected += len(r.Errors)
+		if r.Code != "invalid_batch" { // Unless the call has failed, the other events are stored.
+			for _, e := range r.Errors {
+				fmt.Fprintf(os.Stderr, "rejected %s: %s\n", e.ID, e.Reason)
+			}
+			return rejected, err
+		}
+		for _, e := range slices.Backward(r.Errors) { // Nothing is stored, so send the others again.
+			fmt.Fprintf(os.Stderr, "set aside %s: %s\n", events[e.Index], e.Reason)
+			events = slices.Delete(events, e.Index, e.Index+1)
+		}
 	}
-	return len(r.Errors), err
+	return rejected, nil
 }
 
-// readBatch returns the next orders as events, and none at the end.
-func readBatch(orders *json.Decoder) (batch []event, err error) {
-	for len(batch) < batchSize {
-		var order struct {
-			Number   json.Number
-			Time     time.Time
-			Customer string
-			Cents    *float64
-		}
-		if err := orders.Decode(&order); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, err
-		}
-		if order.Number == "" || order.Cents == nil {
-			return nil, errors.New("an order has no number or no amount")
-		}
-		batch = append(batch, event{
-			Metric: "order_cents", ID: order.Number.String(), Time: order.Time, Value: *order.Cents,
-			Tags: map[string]string{"customer": order.Customer},
-		})
+func eventOf(line []byte) (event, error) {
+	var order struct {
+		Number   json.Number
+		Time     time.Time
+		Customer string
+		Cents    *float64
 	}
-	return batch, nil
+	if err := json.Unmarshal(line, &order); err != nil {
+		return event{}, err
+	}
+	if order.Number == "" || order.Cents == nil {
+		return event{}, errors.New("the order has no number or no amount")
+	}
+	return event{
+		Metric: "order_cents", ID: order.Number.String(), Time: order.Time, Value: *order.Cents,
+		Tags: map[string]string{"customer": order.Customer},
+	}, nil
+}
+
+// readBatch returns the next orders as events, and none at the end. It reports and counts the invalid lines.
+func readBatch(lines *bufio.Scanner) (batch []event, invalid int) {
+	for len(batch) < batchSize && lines.Scan() {
+		line := bytes.TrimSpace(lines.Bytes())
+		if e, err := eventOf(line); err == nil {
+			batch = append(batch, e)
+		} else if len(line) > 0 {
+			fmt.Fprintf(os.Stderr, "set aside %s: %v\n", line, err)
+			invalid++
+		}
+	}
+	return batch, invalid
 }
 
 func run(ctx context.Context) (rejected int, err error) {
@@ -144,11 +178,11 @@ func run(ctx context.Context) (rejected int, err error) {
 			return 0, errors.New("each of RAFTMETRICS_NODES must begin with http:// or https://")
 		}
 	}
-	for orders := json.NewDecoder(os.Stdin); ; {
-		batch, err := readBatch(orders)
-		if err != nil {
-			return 0, err
-		}
+	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, math.MaxInt)
+	for {
+		batch, invalid := readBatch(lines)
+		rejected += invalid
 		if len(batch) == 0 {
 			break
 		}
@@ -157,6 +191,9 @@ func run(ctx context.Context) (rejected int, err error) {
 			return 0, err
 		}
 		rejected += n
+	}
+	if err := lines.Err(); err != nil {
+		return 0, err
 	}
 	total, err := c.call(ctx, http.MethodGet, "/aggregate?metric=order_cents&agg=count,sum", nil)
 	if err != nil {

@@ -22,6 +22,8 @@ async function attempt(url, body) {
   try {
     const method = body ? "POST" : "GET";
     const response = await fetch(url, { method, headers: HEADERS, body, signal: timeout.signal });
+    const warning = response.headers.get("X-RaftMetrics-Warning");
+    if (warning) console.error(`warning: ${warning}`);
     const pause = Number(response.headers.get("Retry-After")) || 1;
     return { status: response.status, text: await response.text(), pause };
   } catch (error) {
@@ -42,7 +44,8 @@ async function call(path, body) {
     const [node] = NODES;
     const { status, text, pause } = await attempt(new URL(node + path), JSON.stringify(body));
     if (status >= 200 && status < 300) return JSON.parse(text);
-    if (status === 422 && JSON.parse(text).error.errors) return JSON.parse(text).error; // The other events are stored.
+    const namesEvents = [400, 422].includes(status) && text.includes('"errors":');
+    if (namesEvents) return JSON.parse(text).error;
     const failure = `${status || ""} ${text}`.trim();
     if (status < 500 && ![0, 408, 429].includes(status)) throw new Error(failure);
     if (performance.now() + 1000 * pause > deadline) throw new Error(`giving up: ${failure}`);
@@ -53,14 +56,27 @@ async function call(path, body) {
 }
 
 /**
- * Stores a batch, and returns how many of its events were rejected.
- * @param {object[]} events
+ * Stores the valid events of a batch, and returns how many others it has reported.
+ * @param {object[]} batch
  * @returns {Promise<number>}
  */
-async function send(events) {
-  const { errors = [] } = await call("/metrics", events);
-  for (const error of errors) console.error(`rejected ${error.id}: ${error.reason}`);
-  return errors.length;
+async function send(batch) {
+  const events = [...batch];
+  let rejected = 0;
+  while (events.length > 0) {
+    const { code, errors = [] } = await call("/metrics", events);
+    rejected += errors.length;
+    if (code !== "invalid_batch") {
+      // The other events are stored.
+      for (const error of errors) console.error(`rejected ${error.id}: ${error.reason}`);
+      break;
+    }
+    // Nothing is stored, so send the others again.
+    for (const { index, reason } of errors.reverse()) {
+      console.error(`set aside ${JSON.stringify(events.splice(index, 1)[0])}: ${reason}`);
+    }
+  }
+  return rejected;
 }
 
 /**
@@ -69,7 +85,7 @@ async function send(events) {
  */
 function eventOf(line) {
   const order = JSON.parse(line);
-  if (!Number.isSafeInteger(order.number)) throw new Error(`the order's number is missing or too large: ${line}`);
+  if (!Number.isSafeInteger(order.number)) throw new Error("the order's number is missing or too large");
   return {
     metric_name: "order_cents",
     id: order.number,
@@ -86,10 +102,15 @@ async function main() {
   const batch = [];
   let rejected = 0;
   for await (const line of createInterface({ input: process.stdin })) {
-    if (line.trim()) batch.push(eventOf(line));
+    try {
+      if (line.trim()) batch.push(eventOf(line));
+    } catch (error) {
+      console.error(`set aside ${line}: ${error}`);
+      rejected++;
+    }
     if (batch.length === BATCH_SIZE) rejected += await send(batch.splice(0));
   }
-  if (batch.length > 0) rejected += await send(batch);
+  rejected += await send(batch);
   const total = (await call("/aggregate?metric=order_cents&agg=count,sum")).aggregations;
   console.log(`${total.count} orders, ${total.sum} cents`);
   return rejected > 0 ? 1 : 0;

@@ -34,9 +34,11 @@ def call(path: str, body: Any = None) -> Any:
         except (OSError, http.client.HTTPException) as error:
             failure = str(error)
         else:
+            for warning in response.headers.get_all("X-RaftMetrics-Warning", []):
+                print(f"warning: {warning}", file=sys.stderr)
             if status < 300:
                 return json.loads(text)
-            if status == 422 and "errors" in json.loads(text)["error"]:  # The other events are stored.
+            if status in (400, 422) and '"errors":' in text:  # It names the events that are at fault.
                 return json.loads(text)["error"]
             failure = f"{status} {text.strip()}"
             if status < 500 and status not in (408, 429):
@@ -51,18 +53,27 @@ def call(path: str, body: Any = None) -> Any:
 
 
 def send(events: list[dict[str, Any]]) -> int:
-    """Stores a batch, and returns how many of its events were rejected."""
-    errors = call("/metrics", events).get("errors", [])
-    for error in errors:
-        print(f"rejected {error['id']}: {error['reason']}", file=sys.stderr)
-    return len(errors)
+    """Stores the valid events of a batch, and returns how many others it has reported."""
+    events = json.loads(json.dumps(events), parse_constant=str)  # NaN would invalidate the JSON of the whole batch.
+    rejected = 0
+    while events:
+        response = call("/metrics", events)
+        errors = response.get("errors", [])
+        rejected += len(errors)
+        if response.get("code") != "invalid_batch":  # The other events are stored.
+            for error in errors:
+                print(f"rejected {error['id']}: {error['reason']}", file=sys.stderr)
+            break
+        for error in reversed(errors):  # Nothing is stored, so send the others again.
+            print(f"set aside {json.dumps(events.pop(error['index']))}: {error['reason']}", file=sys.stderr)
+    return rejected
 
 
 def event_of(line: str) -> dict[str, Any]:
     """With its own ID and time, an event counts once, however often it is sent."""
     order = json.loads(line)
-    if order.get("number") is None:
-        raise RuntimeError(f"an order has no number: {line}")
+    if order["number"] is None:
+        raise ValueError("the order has no number")
     return {
         "metric_name": "order_cents",
         "id": order["number"],
@@ -75,10 +86,17 @@ def event_of(line: str) -> dict[str, Any]:
 def main() -> int:
     if not all(node.startswith(("http://", "https://")) for node in NODES):
         raise RuntimeError("each of RAFTMETRICS_NODES must begin with http:// or https://")
-    events = (event_of(line) for line in sys.stdin if line.strip())
+    lines = filter(None, map(str.strip, sys.stdin))
     rejected = 0
-    while batch := list(itertools.islice(events, BATCH_SIZE)):
-        rejected += send(batch)
+    while batch := list(itertools.islice(lines, BATCH_SIZE)):
+        events = []
+        for line in batch:
+            try:
+                events.append(event_of(line))
+            except (KeyError, TypeError, ValueError) as error:
+                print(f"set aside {line}: {error!r}", file=sys.stderr)
+                rejected += 1
+        rejected += send(events)
     total = call("/aggregate?metric=order_cents&agg=count,sum")["aggregations"]
     print(f"{total['count']} orders, {total['sum']} cents")
     return 1 if rejected else 0
