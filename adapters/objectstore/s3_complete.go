@@ -67,5 +67,6 @@ func (u *upload) awaitObject(ctx context.Context, timeout time.Duration) error {
 			return ctx.Err()
 		}
 	}
-	return fmt.Errorf("the request to join the parts had to be repeated, and the service has no object after %v", timeout)
+	return fmt.Errorf("the request to join the parts had to be repeated, and the service has no object after %v",
+		timeout)
 }

@@ -89,7 +89,10 @@ func (t *table) flush() error {
 }
 
 func (t *table) writeGroup() error {
-	group := t.writer.AppendRowGroup()
+	group, err := t.writer.AppendRowGroupChecked()
+	if err != nil {
+		return fmt.Errorf("begin a Parquet row group: %w", err)
+	}
 	for _, c := range t.columns {
 		w, err := group.NextColumn()
 		if err == nil {

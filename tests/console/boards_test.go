@@ -38,7 +38,8 @@ func flatDailySales(u *user, p *node.Process) {
 
 	const sum = "metric=daily&agg=sum&zone=UTC"
 	u.putDashboard(p, "spans", "", savedChart{"Week", sum + "&view=stat&span=7d"},
-		savedChart{"Day", sum + "&view=stat&span=1d"}, savedChart{"Compared", sum + "&view=stat&span=7d&compare=period"},
+		savedChart{"Day", sum + "&view=stat&span=1d"},
+		savedChart{"Compared", sum + "&view=stat&span=7d&compare=period"},
 		savedChart{"PromQL", "mode=promql&promql=sum_over_time(daily[$__range])&zone=UTC&view=stat&span=7d"},
 		savedChart{"Bars", sum + "&span=7d&window=1d&style=bars&figures=total"})
 	u.visit("#/dashboards?name=spans")

@@ -48,6 +48,7 @@ func (s *session) exportDashboardFiles(ctx context.Context, directory string, fo
 			return err
 		}
 	}
+	//nolint:gosec // These are the user's own files, so the umask decides.
 	if err := os.MkdirAll(directory, 0o777); err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func (s *session) exportDashboardFiles(ctx context.Context, directory string, fo
 		}
 		taken[file] = true
 		path := filepath.Join(directory, file)
-		if err := os.WriteFile(path, text, 0o666); err != nil {
+		if err := os.WriteFile(path, text, 0o666); err != nil { //nolint:gosec // as for the directory
 			return err
 		}
 		if err := s.outf("exported %q to %s", name, path); err != nil {

@@ -36,7 +36,10 @@ func (j *parquetJoiner) add(page io.Reader, last bool) error {
 		return errColumnsChanged
 	}
 	for i := 0; i < r.NumRowGroups() && err == nil; i++ {
-		err = copyRowGroup(r.RowGroup(i), j.writer.AppendRowGroup())
+		var group file.SerialRowGroupWriter
+		if group, err = j.writer.AppendRowGroupChecked(); err == nil {
+			err = copyRowGroup(r.RowGroup(i), group)
+		}
 	}
 	if last && err == nil {
 		err = j.writer.Close()
