@@ -83,6 +83,14 @@ func (k *operandKinds) kindOf(n node) string {
 	return kind
 }
 
+// areKnown reports whether the operands of a call give its signature. A literal beside a variable does so only if the
+// plan has that call, and not another of the same spelling in its place, as for a key of GROUP BY.
+func (k *operandKinds) areKnown(operands []node) bool {
+	isPlanned := func(n node) bool { return k.kinds[n.number(keyQueryLocation)] != "" }
+	return k.kindOf(operands[0]) != "" &&
+		(slices.ContainsFunc(operands, isPlanned) || !slices.ContainsFunc(operands, isVariable))
+}
+
 // record returns the origin of an expression of the plan, and records its kind and those of its operands.
 func (k *operandKinds) record(n node) origin {
 	from, at, operand := k.numberOrigin(n), offsetOf(n), n.child(keyChild)

@@ -206,7 +206,7 @@ func (r *run) markSignatures(parsed node, isTyped func(node) bool) (err error) {
 			return sumOfWidened, true
 		}
 		kinds := joined(operands, k.kindOf)
-		return name + "(" + kinds + ")", k.kindOf(operands[0]) != ""
+		return name + "(" + kinds + ")", k.areKnown(operands)
 	}, func(n node, signature string) { n[overload] = signature })
 	return err
 }

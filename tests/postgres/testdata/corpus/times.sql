@@ -41,3 +41,4 @@ SELECT date_trunc($1, time AT TIME ZONE 'Europe/Rome'), sum(value) FROM usage GR
 SELECT date_trunc($1::text, time AT TIME ZONE $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ hour | Asia/Kolkata
 SET TIME ZONE 'Europe/Rome'; SELECT date_trunc($1, time), date_part($2, time), sum(value) FROM usage GROUP BY 1, 2 ORDER BY 1, 2; -- $ week | dow
 SELECT date_trunc($1, time, $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ month | America/New_York
+SET TIME ZONE 'Europe/Rome'; SELECT date_trunc('day', time), sum(value) FROM usage GROUP BY date_trunc('day', time) ORDER BY date_trunc('day', time);
