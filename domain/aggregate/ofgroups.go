@@ -57,7 +57,11 @@ func appendAnyOf(matchers []metric.Matcher, key string, values map[string]bool) 
 
 // narrowedBy returns q with further matchers, or without them if they exceed a limit.
 func (q Query) narrowedBy(matchers []metric.Matcher) Query {
-	if narrow, err := metric.NewSelection(slices.Concat(q.matchers.List(), matchers)); err == nil {
+	further, err := metric.NewSelection(matchers)
+	if err != nil {
+		return q
+	}
+	if narrow, err := q.matchers.And(further); err == nil {
 		q.matchers = narrow
 	}
 	return q

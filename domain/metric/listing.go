@@ -107,8 +107,8 @@ func NewListing(spec ListingSpec) (Listing, error) {
 func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
 	l.metric = name
 	if name.IsZero() {
-		if l.names, err = l.names.and(p.names); err == nil {
-			l.matchers, err = l.matchers.and(p.tags)
+		if l.names, err = l.names.And(p.names); err == nil {
+			l.matchers, err = l.matchers.And(p.tags)
 		}
 	} else {
 		l.matchers, err = p.Select(name, l.matchers)

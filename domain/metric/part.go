@@ -117,7 +117,7 @@ func (p Part) Select(name Metric, requested Matchers) (Matchers, error) {
 	if !some {
 		which = matchNothing
 	}
-	return requested.and(which)
+	return requested.And(which)
 }
 
 // matchName is Match for conditions on a metric's name.
@@ -125,8 +125,8 @@ func (m Matchers) matchName(name Metric) bool {
 	return m.MatchFunc(func(string) (string, bool) { return name.text, true })
 }
 
-// and returns the matchers of both.
-func (m Matchers) and(others Matchers) (Matchers, error) {
+// And returns the matchers of both, without compiling their patterns again.
+func (m Matchers) And(others Matchers) (Matchers, error) {
 	switch {
 	case others.IsZero():
 		return m, nil

@@ -120,8 +120,11 @@ func (s *newestSearch) pendingMatchers() (metric.Matchers, error) {
 	if len(s.counted) == 0 || len(values) == 0 || len(values) > metric.ShortValuesMax || slices.Contains(values, "") {
 		return s.Matchers, nil
 	}
-	pending := metric.Matcher{Key: s.GroupBy[0], Op: metric.MatchAnyOf, Values: values}
-	return metric.NewSelection(append(s.Matchers.List(), pending))
+	pending, err := metric.NewSelection([]metric.Matcher{{Key: s.GroupBy[0], Op: metric.MatchAnyOf, Values: values}})
+	if err != nil {
+		return pending, err
+	}
+	return s.Matchers.And(pending)
 }
 
 // count returns what the groups that lack samples need of a step, and the newest time of that.
