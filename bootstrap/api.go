@@ -77,6 +77,7 @@ func (m *member) buildRequests(placement shard.Map) {
 		MemoryBytesMax: plan.Statements.Limit / process.ResidentFactor, Threads: n.config.Threads(), Now: m.clock.Now,
 		Account:      n.lender.ExternalAccount(plan.Statements.Share),
 		IdleBytesMax: plan.IdleSandboxes.Limit, IdleAccount: n.lender.ExternalAccount(plan.IdleSandboxes.Share),
+		Gate:   n.gates.statements,
 		Failed: func(err error) { n.logger.Warn().Err(err).Msg("a statement failed") },
 		SandboxIncomplete: func(missing []string) {
 			n.logger.Warn().Strs("missing", missing).

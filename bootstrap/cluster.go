@@ -72,7 +72,7 @@ func (m *member) buildCluster() {
 // buildPeerServers builds the servers for the requests of other nodes.
 func (m *member) buildPeerServers() {
 	n := m.node
-	m.rpc = rpc.NewServer(m.local, n.logger)
+	m.rpc = rpc.NewServer(m.local, n.gates.peers, n.logger)
 	m.snapshots = stream.NewSnapshotSender(n.metrics.Snapshots(m.storage.shards), m.local,
 		int64(n.config.SnapshotRate))
 	var proposer outbound.BatchProposer = m.numberer

@@ -9,6 +9,7 @@ import (
 func (n *Node) registerMetrics() {
 	t := n.metrics
 	t.Watch(telemetry.QueriesInFlight, func() float64 { return float64(n.journal.Running()) })
+	n.gates.registerMetrics(t)
 	t.WatchFiles(n.reloader)
 	if n.certificate != nil {
 		t.Watch(telemetry.CertificateExpiry, func() float64 { return float64(n.certificate.Expiry().Unix()) })

@@ -69,6 +69,7 @@ type Node struct {
 	sqlListener    net.Listener // nil without POSTGRES_PORT
 	series         *seriescache.Index
 	lender         *system.Lender
+	gates          gates
 	dashboards     *system.Account // of the lender
 	parquet        *parquet.Archive
 	tokens         *access.Tokens
@@ -94,7 +95,7 @@ type Node struct {
 func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *Node, err error) {
 	n := &Node{
 		config: c, logger: logger, clock: system.NewClock(), metrics: telemetry.New(version()),
-		registry: rules.NewRegistry(),
+		registry: rules.NewRegistry(), gates: newGates(c.Memory.Admission()),
 		reloader: config.NewReloader(c, logger), tokens: access.NewTokens(),
 		logFailed: make(chan error, 1), removed: make(chan struct{}, 1),
 	}
@@ -218,6 +219,8 @@ func (n *Node) buildServer() (err error) {
 		Series: n.series, Process: newProcess(n), Setup: n.setup,
 		BodyBytesInFlightMax: plan.RequestBodies.Limit,
 		BodyAccount:          n.lender.BufferAccount(plan.RequestBodies.Share),
+		ReadBodyBytesMax:     plan.Admission().Parked,
+		Gate:                 n.gates.requests,
 		DashboardAccount:     n.dashboards,
 	})
 	n.reloader.OnReload(func(c config.Config) error {

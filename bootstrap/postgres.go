@@ -27,6 +27,7 @@ func (n *Node) buildPostgres(sessions int) {
 	c := postgres.Config{
 		Tokens: n.tokens, Plaintext: n.config.PostgresPlaintext, ConnectionsMax: sessions, Logger: n.logger,
 		QueryTimeout: n.config.QueryTimeout, MemoryBytesMax: memory.Limit, Account: n.lender.Account(memory.Share),
+		Gate: n.gates.requests,
 	}
 	if n.certificate != nil {
 		c.Certificate = n.certificate

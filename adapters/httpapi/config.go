@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -156,6 +157,11 @@ type Config struct {
 	BodyBytesInFlightMax int64
 	// BodyAccount is charged with these bodies. It may be nil.
 	BodyAccount aggregate.MemoryBudget
+	// ReadBodyBytesMax is a second such budget for the bodies of queries, which must not take the memory of writes. Its
+	// default is BodyBytesInFlightMaxDefault.
+	ReadBodyBytesMax int64
+	// Gate admits all requests but writes and health checks. If it is nil, none waits.
+	Gate *admit.Gate
 	// DashboardAccount is charged with decoding and storing dashboards, which must not take the share of writes. It may
 	// be nil.
 	DashboardAccount aggregate.MemoryBudget
@@ -191,6 +197,7 @@ func (c *Config) validate() error {
 	if c.BodyBytesInFlightMax == 0 {
 		c.BodyBytesInFlightMax = BodyBytesInFlightMaxDefault
 	}
+	c.ReadBodyBytesMax = cmp.Or(c.ReadBodyBytesMax, BodyBytesInFlightMaxDefault)
 	c.QueryTimeout = cmp.Or(c.QueryTimeout, QueryTimeoutDefault)
 	if c.ShutdownTimeout == 0 {
 		c.ShutdownTimeout = ShutdownTimeoutDefault

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -107,7 +108,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	}
 	x.Caller.RecordUse()
 	// At the limit, evict a request whose body has stalled. It is about to return, so this one can take its slot.
-	if !s.requests.Enter(s.config.RequestsInFlightMax) && (!s.bodies.EvictStalled() || !s.requests.Enter(-1)) {
+	if !s.requests.Enter(s.config.RequestsInFlightMax) && (!s.evictStalled() || !s.requests.Enter(-1)) {
 		return admission.ErrTooManyRequests
 	}
 	defer s.requests.Leave()
@@ -121,7 +122,25 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	if permission, limited := x.Caller.Permission(); limited {
 		r = r.WithContext(inbound.WithPermission(r.Context(), permission))
 	}
-	return op.Handler(x, r, vars)
+	if op.Scope == access.Write || found.Probe {
+		return op.Handler(x, r, vars)
+	}
+	return s.admit(x, r, op.Handler, vars)
+}
+
+func (s *Server) evictStalled() bool { return s.readBodies.EvictStalled() || s.bodies.EvictStalled() }
+
+// admit calls an endpoint once the weight of the URL is admitted. The endpoint adds that of a body to x.Ticket.
+func (s *Server) admit(x *response.Exchange, r *http.Request, serve routes.Endpoint, vars map[string]string) error {
+	ctx, ticket := s.config.Gate.Open(r.Context(), admit.Options{
+		WaitMax: s.config.QueryTimeout, Interrupt: x.Interrupt,
+	})
+	defer ticket.Close()
+	x.Ticket = ticket
+	if err := admission.AdmitParams(x, r.URL.RawQuery); err != nil {
+		return err
+	}
+	return ticket.Explain(serve(x, r.WithContext(ctx), vars))
 }
 
 // finish turns a panic into an error response, then writes the access log and notifies the observer.

@@ -19,7 +19,10 @@ func (s *Server) readStrictJSON(x *response.Exchange, r *http.Request, v any, wh
 	if err != nil {
 		return err
 	}
-	defer done()
+	done()
+	if err := admission.AdmitText(x, len(text)); err != nil {
+		return err
+	}
 	return decodeStrictJSON(text, v, what)
 }
 

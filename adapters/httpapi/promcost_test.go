@@ -34,7 +34,6 @@ func TestQueriesReserveMemory(t *testing.T) {
 		{"max_over_time(vector(1)[100000h:1ms])", 1000 * mega},
 		{"max_over_time(cpu[1h:10ms])", 5 * mega},
 		{"max_over_time(max_over_time(cpu[100y:1y])[1h:10ms])", 5 * mega},
-		{`cpu{host=~"` + strings.Repeat("x", 50_000) + `"}`, 5 * mega},
 		{nest(`label_join(?,"a","","a","a")`, 12), mega},
 		{nest(`label_join(?,"a","`+strings.Repeat("-", 1000)+`","a","a")`, 8), mega},
 		{nest(`label_replace(?,"a","$1$1$1","a","(.*)")`, 8), mega},

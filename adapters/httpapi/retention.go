@@ -8,9 +8,11 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/weight"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -221,5 +223,13 @@ func (s *Server) readRetention(x *response.Exchange, r *http.Request) (metric.Re
 		"default and, if wanted, rules and size, and nothing else; send "+retentionExample); err != nil {
 		return metric.RetentionPolicy{}, err
 	}
-	return j.policy()
+	policy, err := j.policy()
+	if err != nil {
+		return policy, err
+	}
+	var heaviest int64 // To find mistakes, the rules are tried in turn as selectors and as regular expressions.
+	for _, rule := range policy.Rules {
+		heaviest = max(heaviest, promql.WeighPatterns(rule.Pattern)+weight.OfPattern(rule.Pattern))
+	}
+	return policy, x.Ticket.Add(heaviest)
 }

@@ -61,6 +61,8 @@ type Server struct {
 	stopping atomic.Bool
 	exposed  atomic.Bool // see DevelopmentTokenExposed
 
+	readBodies *admission.Bodies // of queries
+
 	influx       *influx.API
 	prometheus   *prometheus.API
 	alertmanager *alertmanager.API
@@ -90,6 +92,8 @@ func New(config Config) (*Server, error) {
 		config: config,
 		bodies: admission.NewBodies(config.BodyBytesInFlightMax, config.BodyAccount),
 		ids:    response.NewRequestIDs(),
+
+		readBodies: admission.NewBodies(config.ReadBodyBytesMax, nil),
 	}
 	if s.console, err = console.Files(); err != nil {
 		return nil, err
@@ -108,6 +112,7 @@ func New(config Config) (*Server, error) {
 	s.prometheus, err = prometheus.New(prometheus.Config{
 		Bodies: s.bodies, Series: config.Series, Recorded: observer.SamplesRecorded, PromQL: config.PromQL,
 		Process: config.Process, Collided: observer.PointsCollided, Setup: config.Setup, Logger: config.Logger,
+		ReadBodies: s.readBodies,
 	})
 	if err != nil {
 		return nil, err

@@ -45,6 +45,9 @@ func (s *Server) postSQL(x *response.Exchange, r *http.Request, _ map[string]str
 	if err != nil {
 		return err
 	}
+	if err := admission.AdmitText(x, len(body)); err != nil {
+		return err
+	}
 	sql, err := parseSQLBody(body, p)
 	if err != nil {
 		return err
@@ -72,6 +75,7 @@ func (s *Server) serveSQL(
 		return err
 	}
 	x.Statement = sql.text
+	x.Ticket.Park() // It may wait long for a slot. The patterns that it computes have a gate of their own.
 	ctx, end, err := s.beginRead(x, r, p, req.Requirement)
 	if err != nil {
 		return err
@@ -102,7 +106,7 @@ func (s *Server) readStatement(x *response.Exchange, r *http.Request) ([]byte, e
 		return nil, fault.New(fault.Unsupported, "unsupported_encoding",
 			"cannot read a compressed statement; send it as it is")
 	}
-	body, done := s.bodies.SmallBody(x, r, SQLBodyBytesMax+1) // one more, so that the caller sees that it is too long
+	body, done := s.readBodies.SmallBody(x, r, SQLBodyBytesMax+1) // one more shows the caller that it is too long
 	defer done()
 	text, err := io.ReadAll(body)
 	if err != nil && len(text) <= SQLBodyBytesMax {

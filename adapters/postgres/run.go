@@ -61,6 +61,7 @@ func (c *session) run(
 func (c *session) submit(
 	ctx context.Context, q running.Query, sql statement.Statement, to *sqlrows.Decoder,
 ) (samplesRead int64, err error) {
+	c.endParsing()
 	leave, err := c.caller.Enter()
 	if err != nil {
 		return 0, err

@@ -27,6 +27,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -59,7 +60,9 @@ type Config struct {
 	// Account.
 	MemoryBytesMax int64
 	Account        aggregate.MemoryBudget
-	Logger         zerolog.Logger
+	// Gate admits messages before they are parsed. It may be nil.
+	Gate   *admit.Gate
+	Logger zerolog.Logger
 }
 
 // Ports are the use cases.

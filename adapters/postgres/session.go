@@ -20,6 +20,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 
@@ -55,6 +56,7 @@ type session struct {
 	types  *pgtype.Map
 	token  string
 	caller access.Caller
+	ticket *admit.Ticket // of the message that is being parsed
 
 	settings, initial    map[string]string // now and after login
 	onCommit, onRollback map[string]string // the settings after the transaction
@@ -126,7 +128,7 @@ func (c *session) converse(ctx context.Context) error {
 			continue
 		}
 		if !c.failed {
-			err = c.handle(ctx, message)
+			err = c.handleAdmitted(ctx, message)
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -253,12 +255,14 @@ func (c *session) send(message pgproto3.BackendMessage) {
 }
 
 func (c *session) write(encoded []byte) {
+	c.endParsing()
 	if _, err := c.out.Write(encoded); err != nil {
 		c.end(io.EOF)
 	}
 }
 
 func (c *session) flush() {
+	c.endParsing()
 	if err := c.out.Flush(); err != nil {
 		c.end(io.EOF)
 	}

@@ -2,7 +2,6 @@ package promql
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"strings"
 
@@ -20,8 +19,6 @@ const (
 	// StatesMax bounds the total states of all regular expressions in a query, which the parser compiles. A query
 	// may have one more for each of its bytes, so that only counted repeats can exceed it.
 	StatesMax = 100_000
-	// stateBytes is the memory of a compiled state.
-	stateBytes = 200
 	// stepBytes is the memory of a step without samples, including the engine's statistics for it.
 	stepBytes = 64
 	// pointBytes is the memory of a point of a computed series, and histogramBytes approximately that of its histogram.
@@ -228,12 +225,13 @@ func distinctValues(columns []rawdata.Column) int {
 	return len(seen)
 }
 
-// patternStates returns the total states of the regex matchers in text, or the limit that they exceed. It only
-// tokenizes the query, and precedes all parsing, so it also checks the length.
-func patternStates(text string) (states int, err error) {
+// checkPatternLimits returns the limit that the patterns in text exceed, if any. It only tokenizes the query, and
+// precedes all parsing, so it also checks the length.
+func checkPatternLimits(text string) error {
 	if len(text) > QueryBytesMax {
-		return 0, ErrQueryTooLong
+		return ErrQueryTooLong
 	}
+	states := 0
 	lexer := parser.Lex(text)
 	var budget metric.PatternBudget
 	var previous parser.ItemType
@@ -241,15 +239,15 @@ func patternStates(text string) (states int, err error) {
 	for {
 		lexer.NextItem(&item)
 		if states > StatesMax+len(text) {
-			return states, ErrTooManyStates
+			return ErrTooManyStates
 		}
 		if item.Typ == parser.EOF || item.Typ == parser.ERROR {
-			return states, nil
+			return nil
 		}
 		if item.Typ == parser.STRING && previous != parser.EQL && previous != parser.NEQ {
 			pattern, _ := strutil.Unquote(item.Val) // also an argument, which may be the pattern of label_replace
 			if err := budget.Add("query", pattern); err != nil {
-				return states, err
+				return err
 			}
 			if previous == parser.EQL_REGEX || previous == parser.NEQ_REGEX {
 				states += metric.PatternStates(pattern)
@@ -259,29 +257,4 @@ func patternStates(text string) (states int, err error) {
 			previous = item.Typ
 		}
 	}
-}
-
-// ReservePatterns charges the query budget, until ctx ends, for large patterns in selectors or queries that are about
-// to be parsed. Exec does that itself.
-func (e *Engine) ReservePatterns(ctx context.Context, texts ...string) error {
-	total := 0
-	for _, text := range texts {
-		states, err := patternStates(text)
-		if err != nil {
-			return err
-		}
-		total += states
-	}
-	if total <= StatesMax {
-		return nil
-	}
-	waiting, cancel := context.WithTimeout(ctx, e.options.Timeout)
-	defer cancel()
-	memory, release, err := e.queries.Reserve(waiting)
-	if err != nil {
-		return err
-	}
-	err = memory.Take(int64(total) * stateBytes)
-	context.AfterFunc(ctx, release)
-	return err
 }

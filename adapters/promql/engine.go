@@ -92,8 +92,7 @@ func (e *Engine) Exec(ctx context.Context, q Query) (r *Result, err error) {
 	if q.Lookback == 0 {
 		q.Lookback = e.options.Lookback
 	}
-	states, err := patternStates(q.Text)
-	if err != nil {
+	if err := checkPatternLimits(q.Text); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.options.Timeout)
@@ -108,10 +107,7 @@ func (e *Engine) Exec(ctx context.Context, q Query) (r *Result, err error) {
 		}
 	}()
 	x := execution{engine: e, query: q}
-	var o outcome
-	if err = memory.Take(int64(states) * stateBytes); err == nil {
-		o, err = x.run(ctx, memory)
-	}
+	o, err := x.run(ctx, memory)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +175,7 @@ func (e *Engine) Plain(text string) string {
 
 // Selector parses a series selector, such as cpu_usage{host=~"web-.*"}.
 func (e *Engine) Selector(text string) ([]*labels.Matcher, error) {
-	if _, err := patternStates(text); err != nil {
+	if err := checkPatternLimits(text); err != nil {
 		return nil, err
 	}
 	matchers, err := e.parser.ParseMetricSelector(text)

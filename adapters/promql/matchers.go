@@ -170,7 +170,7 @@ func (q *querier) listOnce(ctx context.Context, spec metric.ListingSpec) (listed
 
 // PartOf parses a selector such as {team="a",__name__=~"app_.*"} into the set of series that it selects.
 func PartOf(text string) (metric.Part, error) {
-	if _, err := patternStates(text); err != nil {
+	if err := checkPatternLimits(text); err != nil {
 		return metric.Part{}, err
 	}
 	matchers, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)

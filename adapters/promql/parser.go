@@ -33,7 +33,7 @@ type boundedParser struct{ parser.Parser }
 
 // ParseExpr implements parser.Parser.
 func (p boundedParser) ParseExpr(text string) (parser.Expr, error) {
-	if _, err := patternStates(text); err != nil {
+	if err := checkPatternLimits(text); err != nil {
 		return nil, err
 	}
 	if countOperators(text) > OperatorsMax {

@@ -68,6 +68,11 @@ func (c *Client) pushdownFallback(
 
 // Sweep implements workerpb.WorkerHandler. It serves pushdown queries under the released name of the call.
 func (s *Server) Sweep(ctx context.Context, req *workerpb.SweepRequest) (*workerpb.SweepResponse, error) {
+	ctx, end, err := s.admit(ctx, selectionsOf(req.GetParts())...)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	q, invalid := decodePushdown(req)
 	result, err := serveRead(ctx, s, req.GetRead(), reads.Pushdown{Query: q}, invalid)
 	if err != nil {
@@ -91,12 +96,13 @@ func encodePushdown(read *workerpb.Read, q rangefunc.Query) *workerpb.SweepReque
 
 func decodePushdown(m *workerpb.SweepRequest) (rangefunc.Query, error) {
 	parts := make([]rangefunc.Part, len(m.GetParts()))
+	var selections selectionDecoder
 	for i, of := range m.GetParts() {
 		name, err := metric.New(of.GetMetric())
 		if err != nil {
 			return rangefunc.Query{}, err
 		}
-		matchers, err := decodeMatchers(of.GetMatchers())
+		matchers, err := selections.decode(of.GetMatchers())
 		if err != nil {
 			return rangefunc.Query{}, err
 		}

@@ -39,12 +39,11 @@ func (c *Client) Read(ctx context.Context, target reads.Target, op reads.Op) (re
 	return result, nil
 }
 
-// serveRead applies op on this node, unless decoding it has failed with invalid. It returns an error for the wire.
+// serveRead applies op on this node, unless decoding it has failed with invalid. ctx is from Server.admit. It returns
+// an error for the wire.
 func serveRead[R any](
 	ctx context.Context, s *Server, read *workerpb.Read, op reads.Of[R], invalid error,
 ) (result R, _ error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
 	target, err := decodeTarget(read)
 	if err = cmp.Or(err, invalid); err == nil {
 		result, err = outbound.Read(ctx, s.local, target, op)
@@ -81,6 +80,11 @@ func (c *Client) partials(ctx context.Context, read *workerpb.Read, q aggregate.
 
 // Partials implements workerpb.WorkerHandler.
 func (s *Server) Partials(ctx context.Context, req *workerpb.PartialsRequest) (*workerpb.PartialsResponse, error) {
+	ctx, end, err := s.admit(ctx, req.GetQuery().GetMatchers())
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	q, invalid := decodeQuery(req.GetQuery())
 	table, err := serveRead(ctx, s, req.GetRead(), reads.Partials{Query: q}, invalid)
 	if err != nil {
@@ -102,6 +106,11 @@ func (c *Client) planPage(ctx context.Context, read *workerpb.Read, q rawdata.Pa
 
 // PlanPage implements workerpb.WorkerHandler.
 func (s *Server) PlanPage(ctx context.Context, req *workerpb.PlanPageRequest) (*workerpb.PlanPageResponse, error) {
+	ctx, end, err := s.admit(ctx, req.GetSelector().GetMatchers())
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	of, err := decodeSelectors([]*workerpb.Selector{req.GetSelector()})
 	if err != nil {
 		return nil, encodeFault(err)
@@ -126,6 +135,11 @@ func (c *Client) latest(ctx context.Context, read *workerpb.Read, op reads.Lates
 
 // Latest implements workerpb.WorkerHandler.
 func (s *Server) Latest(ctx context.Context, req *workerpb.LatestRequest) (*workerpb.LatestResponse, error) {
+	ctx, end, err := s.admit(ctx, req.GetMatchers())
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	name, invalidName := metric.New(req.GetMetric())
 	matchers, invalidMatchers := decodeMatchers(req.GetMatchers())
 	op := reads.Latest{Metric: name, Matchers: matchers}
@@ -150,6 +164,11 @@ func (c *Client) list(ctx context.Context, read *workerpb.Read, l metric.Listing
 func (s *Server) ListSeries(
 	ctx context.Context, req *workerpb.ListSeriesRequest,
 ) (*workerpb.ListSeriesResponse, error) {
+	ctx, end, err := s.admit(ctx, req.GetMatchers(), req.GetNames())
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	listing, invalid := decodeListing(req)
 	items, err := serveRead(ctx, s, req.GetRead(), reads.List{Listing: listing}, invalid)
 	return &workerpb.ListSeriesResponse{Items: items}, err

@@ -96,7 +96,7 @@ func relay(t *testing.T, method protoreflect.MethodDescriptor, sent exchange) ex
 	request := httptest.NewRequestWithContext(ctx, http.MethodPost, path, body)
 	request.Header.Set("Content-Type", format.contentType())
 	returned := httptest.NewRecorder()
-	NewServer(client, zerolog.Nop()).http.Handler.ServeHTTP(returned, request)
+	NewServer(client, nil, zerolog.Nop()).http.Handler.ServeHTTP(returned, request)
 	returnedBody, isWhole := bytes.CutSuffix(returned.Body.Bytes(), format.trailer())
 	if returned.Code != http.StatusOK || !isWhole || len(forwarded) == 0 {
 		t.Fatalf("%s: %d %q\n%v", method.Name(), returned.Code, returned.Body, sent)

@@ -113,7 +113,7 @@ func (r *remote) start(tb testing.TB) {
 	}
 	r.address = l.Addr().String()
 	log := zerolog.New(zerolog.NewTestWriter(tb))
-	server := rpc.NewServer(r, log)
+	server := rpc.NewServer(r, nil, log)
 	proposals := stream.NewProposalServer(r.proposing(), log)
 	links := link.NewServer(link.ServerOptions{
 		Keyring: newRing(tb, "remote"), Log: log,

@@ -58,6 +58,11 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 func (s *Server) Samples(
 	ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse],
 ) error {
+	ctx, end, err := s.admit(ctx, selectionsOf(req.GetSelectors())...)
+	if err != nil {
+		return err
+	}
+	defer end()
 	q, invalid := decodeSelectors(req.GetSelectors())
 	result, err := serveRead(ctx, s, req.GetRead(), reads.Samples{Query: q.Deferring(int(req.GetInlineMax()))}, invalid)
 	if err != nil {
@@ -81,6 +86,7 @@ func encodeSelectors(selectors ...rawdata.Selector) []*workerpb.Selector {
 
 func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 	selectors := make([]rawdata.Selector, len(list))
+	var selections selectionDecoder
 	for i, m := range list {
 		selectors[i].Newest, selectors[i].Keys = m.GetNewest(), m.GetKeys()
 		selectors[i].Windows = rawdata.Windows{
@@ -90,7 +96,7 @@ func decodeSelectors(list []*workerpb.Selector) (rawdata.Query, error) {
 		if selectors[i].Metric, err = metric.New(m.GetMetric()); err != nil {
 			return rawdata.Query{}, err
 		}
-		if selectors[i].Matchers, err = decodeMatchers(m.GetMatchers()); err != nil {
+		if selectors[i].Matchers, err = selections.decode(m.GetMatchers()); err != nil {
 			return rawdata.Query{}, err
 		}
 		from, to := metric.Timestamp(m.GetFrom()), metric.Timestamp(m.GetTo())

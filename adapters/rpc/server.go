@@ -24,6 +24,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -66,6 +67,7 @@ func unencryptedHTTP2() *http.Protocols {
 // Server serves the calls of other nodes.
 type Server struct {
 	local    outbound.Node // this node
+	gate     *admit.Gate
 	logger   zerolog.Logger
 	listener *link.Listener
 	http     *http.Server
@@ -76,9 +78,10 @@ var _ workerpb.WorkerHandler = (*Server)(nil)
 // peerKey is the context key of the calling node.
 type peerKey struct{}
 
-// NewServer returns a server that passes calls to local, this node. Run starts it.
-func NewServer(local outbound.Node, logger zerolog.Logger) *Server {
-	s := &Server{local: local, logger: logger, listener: link.NewListener()}
+// NewServer returns a server that passes calls to local, this node. gate admits the reads of clients, and may be nil.
+// Run starts the server.
+func NewServer(local outbound.Node, gate *admit.Gate, logger zerolog.Logger) *Server {
+	s := &Server{local: local, gate: gate, logger: logger, listener: link.NewListener()}
 	mux := http.NewServeMux()
 	mux.Handle(workerpb.NewWorkerHandler(s,
 		connect.WithReadMaxBytes(requestBytesMax), connect.WithSendMaxBytes(responseBytesMax),

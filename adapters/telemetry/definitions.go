@@ -31,6 +31,8 @@ const (
 	CacheHits               Metric = "raftmetrics_query_cache_hits_total"
 	CacheMisses             Metric = "raftmetrics_query_cache_misses_total"
 	CacheReuses             Metric = "raftmetrics_query_cache_reuses_total"
+	AdmissionDelayed        Metric = "raftmetrics_admission_delayed_reads_total"
+	AdmissionRejected       Metric = "raftmetrics_admission_rejected_reads_total"
 
 	TransportSentBytes     Metric = "raftmetrics_transport_sent_bytes_total"
 	TransportSentMessages  Metric = "raftmetrics_transport_sent_messages_total"
@@ -83,6 +85,7 @@ const (
 	SeriesCached       Metric = "raftmetrics_series_cache_entries"
 	MemtableLimit      Metric = "raftmetrics_storage_memtable_limit_bytes"
 	QueriesInFlight    Metric = "raftmetrics_queries_in_flight"
+	AdmissionWaiting   Metric = "raftmetrics_admission_waiting_reads"
 	RulesMissing       Metric = "raftmetrics_rules_missing_evaluations"
 	RulesStalled       Metric = "raftmetrics_rules_stalled_groups"
 	RulesShortRanges   Metric = "raftmetrics_rules_short_ranges"
@@ -191,6 +194,8 @@ var definitions = map[Metric]definition{
 	CacheHits:         {counter, "Query cache hits for chunks and rollups of shard files.", nil, nil},
 	CacheMisses:       {counter, "Query cache misses for chunks and rollups of shard files.", nil, nil},
 	CacheReuses:       {counter, "Reads of one selector in one shard that reused an earlier result.", nil, nil},
+	AdmissionDelayed:  {counter, "Reads that had to wait for memory for their parameters and patterns.", nil, nil},
+	AdmissionRejected: {counter, "Reads that did not get or keep memory for their parameters and patterns.", nil, nil},
 
 	TransportSentBytes:     {counter, "Bytes of Raft messages sent, by peer.", []string{"peer"}, nil},
 	TransportSentMessages:  {counter, "Raft messages sent, by peer.", []string{"peer"}, nil},
@@ -269,6 +274,8 @@ var definitions = map[Metric]definition{
 	SeriesCached:    {gauge, "Series that this node recognizes in writes without parsing their labels.", nil, nil},
 	MemtableLimit:   {gauge, "Memory limit of the memtables, at which writes wait.", nil, nil},
 	QueriesInFlight: {gauge, "Client queries running on this node.", nil, nil},
+
+	AdmissionWaiting: {gauge, "Reads that wait for memory for their parameters and patterns.", nil, nil},
 
 	RulesMissing: {gauge, "Outstanding evaluations of the rule groups that this node evaluates.", nil, nil},
 	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},

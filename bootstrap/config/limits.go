@@ -41,6 +41,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -170,6 +171,11 @@ var queryLimits = []limit{
 		queryMemoryMax,
 	), query.ErrTableTooLarge},
 	{"the same of all clients' queries on a node", ByteSize(queryMemoryMax), query.ErrMemoryInUse},
+	{
+		"estimated memory for the patterns of a request or statement: a third of all, at least",
+		ByteSize(readWeightMin), admit.ErrTooHeavy,
+	},
+	{"reads that wait for such memory on a node", admit.ParkedMax, admit.ErrBusy},
 	{"queries in flight on a node", query.InFlightMax, query.ErrTooManyQueries},
 	{"requests in flight on a node", httpapi.RequestsInFlightMaxDefault, admission.ErrTooManyRequests},
 	{"client connections to a node, fewer with a low limit of open files; " +

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // Bounds of the default limits.
@@ -21,6 +22,8 @@ const (
 	queryMemoryMax     = 512 << 20
 	statementMemoryMax = 1 << 30
 	resultsMemoryMax   = 256 << 20
+	laneMemoryMin      = 16 << 20
+	readWeightMin      = 384 << 20 // the heaviest PromQL query within the limits, without subqueries
 	idleSandboxesMin   = 2 * process.IdleProcessBytesMax
 	idleSandboxesMax   = 8 * process.IdleProcessBytesMax
 )
@@ -107,6 +110,13 @@ func (p MemoryPlan) LendingCapacity() int64 {
 		return math.MaxInt64
 	}
 	return p.Machine - p.Headroom - p.Rules.Share - p.State.Share
+}
+
+// Admission returns the limits for the parameters and patterns of reads. The lender measures that memory, and lends
+// less meanwhile.
+func (p MemoryPlan) Admission() admit.Limits {
+	lane := max(laneMemoryMin, p.Queries.Limit/2)
+	return admit.Limits{Lane: lane, Parked: lane, Read: max(readWeightMin, p.Machine/3)}
 }
 
 // ScrapedSeries returns the limits for the series of all targets, and for their references into storage. They also

@@ -154,7 +154,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 	own := outboundmock.NewMockNode(gomock.NewController(t))
 	own.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
 		Return(outbound.ReplicaDigest{Index: uint64(h.node.Incarnation())}, nil).AnyTimes()
-	calls := rpc.NewServer(own, log)
+	calls := rpc.NewServer(own, nil, log)
 	sender := stream.NewSnapshotSender(shelf{}, nil, 64<<20)
 	links := link.NewServer(link.ServerOptions{
 		Keyring: ring, Log: log,

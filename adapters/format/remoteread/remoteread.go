@@ -39,6 +39,14 @@ type Request struct {
 	Streamed bool
 }
 
+// DecodedBytes returns how many bytes Decode decompresses from a body.
+func DecodedBytes(body []byte) int {
+	if size, err := s2.DecodedLen(body); err == nil && size <= RequestBytesMax {
+		return size
+	}
+	return 0
+}
+
 // Decode decodes the compressed body of a request.
 func Decode(body []byte) (Request, error) {
 	if size, err := s2.DecodedLen(body); err == nil && size > RequestBytesMax {

@@ -176,8 +176,7 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 	if !free {
 		return nil, nil, ErrTooManyBytes
 	}
-	x.Upload.Reader = r.Body
-	plain = &limitedReader{r: &x.Upload, left: limit, errTooLarge: errTooLarge}
+	plain = &limitedReader{r: x.OpenUpload(r), left: limit, errTooLarge: errTooLarge}
 	return &Body{Reservation: reservation, Reader: plain}, plain, nil
 }
 
@@ -185,32 +184,10 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 // but any body can be evicted when it stalls. The caller must call done.
 func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
 	reservation, _ := budget.Admit(0, x.AbortRead)
-	x.Upload.Reader = r.Body
 	return &limitedReader{
-		r: &x.Upload, left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation,
+		r: x.OpenUpload(r), left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation,
 		reserved: min(bytesMax, ReserveStepBytes),
 	}, reservation.Close
-}
-
-// ReadForm parses the query string, and a form body of at most bytesMax bytes, into r.Form.
-func (budget *Bodies) ReadForm(x *response.Exchange, r *http.Request, bytesMax int64) error {
-	body, done := budget.SmallBody(x, r, bytesMax)
-	defer done()
-	r.Body = io.NopCloser(body)
-	err := r.ParseForm()
-	var known *fault.Error
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, ErrBodyTooLarge):
-		return fault.Newf(fault.TooLarge, "body_too_large",
-			"the form exceeds %d bytes; send shorter parameters", bytesMax).
-			WithDetail("limit", bytesMax).WithCause(err)
-	case errors.As(err, &known), errors.Is(err, os.ErrDeadlineExceeded):
-		return ReadFault(err)
-	}
-	return fault.Wrap(err, fault.Invalid, "invalid_form",
-		"the parameters are malformed; send them as application/x-www-form-urlencoded")
 }
 
 // decompress wraps the body in a decompressor that returns errTooLarge after limit bytes.

@@ -1,5 +1,5 @@
 // Package admission limits the resources that clients use before an endpoint runs: connections, requests in flight, and
-// the memory and time for reading bodies. It also reads bodies and discards those of rejected requests.
+// the memory and time for reading bodies. It also weighs reads, reads bodies and discards those of rejected requests.
 package admission
 
 import (

@@ -104,7 +104,7 @@ func (a *API) getStatus(x *response.Exchange, r *http.Request, _ map[string]stri
 }
 
 func (a *API) listReceivers(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	wanted, err := parseFilter(r.URL.Query(), "receiver_matchers")
+	wanted, err := onlyFilter(x, r.URL.Query(), "receiver_matchers")
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // alertsBytesMax bounds a body of posted alerts.
@@ -85,7 +84,15 @@ func (a *API) selectGroups(x *response.Exchange, r *http.Request) (selected []ro
 	if err != nil {
 		return nil, err
 	}
-	isWantedReceiver, err := a.receiverFilter(r, query)
+	byName := receiverPattern(query)
+	byLabels, err := parseFilter(query, "receiver_matchers")
+	if err != nil {
+		return nil, err
+	}
+	if err := compileFilters(x, wanted, byName, byLabels); err != nil {
+		return nil, err
+	}
+	isWantedReceiver, err := a.receiverFilter(r, byName[0].matches, byLabels)
 	if err != nil {
 		return nil, err
 	}
@@ -111,17 +118,18 @@ func (a *API) selectGroups(x *response.Exchange, r *http.Request) (selected []ro
 	return selected, nil
 }
 
-// receiverFilter returns the test of a receiver's name by the parameters receiver and receiver_matchers.
-func (a *API) receiverFilter(r *http.Request, query url.Values) (func(name string) bool, error) {
-	matchesName, err := silence.Matcher{
-		Name: "receiver", Value: cmp.Or(query.Get("receiver"), "(?s).*"), IsRegex: true,
-	}.Compile()
-	if err != nil {
-		return nil, fault.Field("receiver", "is invalid", "a regular expression")
-	}
-	wanted, err := parseFilter(query, "receiver_matchers")
-	if err != nil || len(wanted) == 0 {
-		return matchesName, err
+// receiverPattern returns the parameter receiver as a filter of one condition.
+func receiverPattern(query url.Values) filter {
+	pattern := cmp.Or(query.Get(receiverParameter), "(?s).*")
+	return filter{{parameter: receiverParameter, Matcher: silence.Matcher{Value: pattern, IsRegex: true}}}
+}
+
+// receiverFilter returns the test of a receiver by its name, and by the labels that are wanted.
+func (a *API) receiverFilter(
+	r *http.Request, matchesName func(string) bool, wanted filter,
+) (func(name string) bool, error) {
+	if len(wanted) == 0 {
+		return matchesName, nil
 	}
 	receivers, err := a.Routing.Receivers(r.Context())
 	return func(name string) bool {

@@ -7,22 +7,30 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/weight"
 )
 
 // matcherSyntax is name="value", with =, !=, =~ or !~; quotes are optional. Alertmanager's parsers are stricter than a
 // release of this API was, and compile a pattern of any size.
 var matcherSyntax = regexp.MustCompile(`^\s*("(?:[^"\\]|\\.)*"|[^\s=!~"]+)\s*(=~|!~|!=|=)\s*(.*?)\s*$`)
 
+// receiverParameter is a pattern for the name of a receiver.
+const receiverParameter = "receiver"
+
 // filter is the matchers in a query parameter, all of which must match.
 type filter []condition
 
 type condition struct {
 	silence.Matcher
-	matches func(string) bool
+	parameter string
+	matches   func(string) bool // set by compileFilters
 }
 
+// parseFilter returns a filter that is not compiled yet.
 func parseFilter(query url.Values, parameter string) (filter, error) {
 	var f filter
 	for _, text := range query[parameter] {
@@ -31,17 +39,70 @@ func parseFilter(query url.Values, parameter string) (filter, error) {
 		if parts == nil {
 			return nil, fault.Field(parameter, "is "+fault.Quote(text), `a matcher such as alertname="DiskFull"`)
 		}
-		m := silence.Matcher{
+		f = append(f, condition{parameter: parameter, Matcher: silence.Matcher{
 			Name: unquote(parts[1]), Value: unquote(parts[3]),
 			IsRegex: strings.HasSuffix(parts[2], "~"), Negated: strings.HasPrefix(parts[2], "!"),
-		}
-		matches, err := m.Compile()
-		if err != nil {
-			return nil, err
-		}
-		f = append(f, condition{m, matches})
+		}})
 	}
 	return f, nil
+}
+
+// onlyFilter returns the compiled filter of a request that has no other.
+func onlyFilter(x *response.Exchange, query url.Values, parameter string) (filter, error) {
+	f, err := parseFilter(query, parameter)
+	if err != nil {
+		return nil, err
+	}
+	return f, compileFilters(x, f)
+}
+
+// compileFilters compiles all filters of a request.
+func compileFilters(x *response.Exchange, filters ...filter) error {
+	if err := admitPatterns(x, slices.Concat(filters...)); err != nil {
+		return err
+	}
+	for _, f := range filters {
+		for i := range f {
+			var err error
+			f[i].matches, err = f[i].Compile()
+			if err != nil && f[i].parameter == receiverParameter {
+				return fault.Field(receiverParameter, "is invalid", "a regular expression")
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// admitPatterns waits until the patterns of a request may be compiled. They share one budget.
+func admitPatterns(x *response.Exchange, all filter) error {
+	const conditionBytes = 256 // with its parameter, besides their strings
+	var total int64
+	for _, c := range all {
+		x.Ticket.Keep(int64(conditionBytes + len(c.Name) + len(c.Value)))
+		if !c.IsRegex {
+			continue
+		}
+		if total += weight.OfPattern(c.Value); total > weight.PatternsMax {
+			return fault.Field(c.parameter, "brings the patterns to too many states or Unicode classes",
+				"fewer or simpler patterns")
+		}
+	}
+	if err := x.Ticket.Add(total); err != nil {
+		return err
+	}
+	var budget metric.PatternBudget
+	for _, c := range all {
+		if !c.IsRegex {
+			continue
+		}
+		if err := budget.Add(c.parameter, c.Value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // unquote keeps the backslashes of a quoted pattern such as "\d+", which is no Go string.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
+	"github.com/raftmetrics/raftmetrics/domain/query/weight"
 )
 
 // silenceBytesMax bounds the body of a silence.
@@ -63,7 +64,7 @@ func decodeSilence(j silenceJSON) (s silence.Silence, err error) {
 
 func (a *API) listSilences(x *response.Exchange, r *http.Request, _ map[string]string) error {
 	query := r.URL.Query()
-	wanted, err := parseFilter(query, "filter")
+	wanted, err := onlyFilter(x, query, "filter")
 	if err != nil {
 		return err
 	}
@@ -100,12 +101,30 @@ func (a *API) setSilence(x *response.Exchange, r *http.Request, _ map[string]str
 	if err != nil {
 		return err
 	}
+	if err := admitSilence(x, s); err != nil {
+		return err
+	}
 	x.Changes("until", j.EndsAt)
 	id, err := a.Notifications.SetSilence(r.Context(), s)
 	if err != nil {
 		return err
 	}
 	return x.SendValue(r, http.StatusOK, map[string]string{"silenceID": id})
+}
+
+// admitSilence waits until the patterns of a new silence may be compiled.
+func admitSilence(x *response.Exchange, s silence.Silence) error {
+	if len(s.Matchers) > silence.MatchersMax {
+		return nil // it is rejected before that
+	}
+	var total int64
+	for _, m := range s.Matchers {
+		x.Ticket.Keep(int64(len(m.Name) + len(m.Value)))
+		if m.IsRegex {
+			total += weight.OfPattern(m.Value)
+		}
+	}
+	return x.Ticket.Add(total)
 }
 
 func (a *API) expireSilence(x *response.Exchange, r *http.Request, vars map[string]string) error {

@@ -28,8 +28,9 @@ import (
 
 // Config configures an API. All fields are required.
 type Config struct {
-	Bodies *admission.Bodies
-	Series *seriescache.Index // may be nil
+	Bodies     *admission.Bodies
+	ReadBodies *admission.Bodies  // of queries
+	Series     *seriescache.Index // may be nil
 	// Recorded is called with the number of samples that a write stored.
 	Recorded func(samples int)
 	// Collided is called with the number of OTLP data points that fell into a series of another resource.

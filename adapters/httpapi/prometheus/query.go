@@ -29,10 +29,10 @@ var (
 // formParams returns the parameters from the query string and from the body of a POST. The Prometheus API ignores
 // unknown ones.
 func (a *API) formParams(x *response.Exchange, r *http.Request) (params.Params, error) {
-	if err := a.config.Bodies.ReadForm(x, r, FormBytesMax); err != nil {
+	if err := a.config.ReadBodies.ReadForm(x, r, FormBytesMax); err != nil {
 		return params.Params{}, err
 	}
-	return params.FromForm(r.Form), a.promql.ReservePatterns(r.Context(), r.Form["match[]"]...)
+	return params.FromForm(r.Form), nil
 }
 
 // queryParams returns the parameters that describe a query, as a query string. It omits unknown ones, which may be
@@ -264,14 +264,14 @@ func (a *API) series(x *response.Exchange, r *http.Request, _ map[string]string)
 	}, writeLabelSets)
 }
 
-// expressionToParse returns the parameter query, and reserves memory for its regular expressions.
+// expressionToParse returns the parameter query.
 func (a *API) expressionToParse(x *response.Exchange, r *http.Request) (string, error) {
 	p, err := a.formParams(x, r)
 	if err != nil {
 		return "", err
 	}
 	text, _ := p.Get("query")
-	return text, a.promql.ReservePatterns(r.Context(), text)
+	return text, nil
 }
 
 // format serves a PromQL expression as Prometheus formats it.

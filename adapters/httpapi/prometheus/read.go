@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
+	"github.com/raftmetrics/raftmetrics/domain/query/weight"
 )
 
 // withReader calls read as a query of the node, with its timeout and memory budget.
@@ -64,11 +65,7 @@ func (a *API) federate(x *response.Exchange, r *http.Request, _ map[string]strin
 
 // remoteRead serves Prometheus' remote read protocol.
 func (a *API) remoteRead(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	body, err := a.smallBody(x, r, remoteread.RequestBytesMax, remoteread.ErrTooLarge)
-	if err != nil {
-		return err
-	}
-	request, err := remoteread.Decode(body)
+	request, err := a.admitRemoteRead(x, r)
 	if err != nil {
 		return err
 	}
@@ -100,6 +97,23 @@ func (a *API) remoteRead(x *response.Exchange, r *http.Request, _ map[string]str
 		}
 		return sendSamples(ctx, x, r, w)
 	})
+}
+
+// admitRemoteRead returns the request once its patterns may be compiled.
+func (a *API) admitRemoteRead(x *response.Exchange, r *http.Request) (request remoteread.Request, err error) {
+	body, err := readBody(x, r, a.config.ReadBodies, remoteread.RequestBytesMax, remoteread.ErrTooLarge)
+	if err != nil {
+		return request, err
+	}
+	bytes := max(len(body), remoteread.DecodedBytes(body))
+	if err := admission.AdmitText(x, bytes); err != nil {
+		return request, err
+	}
+	if request, err = remoteread.Decode(body); err != nil {
+		return request, err
+	}
+	x.Ticket.Keep(weight.OfText(bytes))
+	return request, x.Ticket.Add(promql.WeighSelections(request.Queries))
 }
 
 // frameBytes returns the size of the frames of a streamed response, which leaves most memory to other queries.
@@ -134,9 +148,11 @@ func sendSamples(ctx context.Context, x *response.Exchange, r *http.Request, w *
 	return err
 }
 
-// smallBody reads a body of at most bytesMax bytes.
-func (a *API) smallBody(x *response.Exchange, r *http.Request, bytesMax int64, errTooLarge error) ([]byte, error) {
-	body, done := a.config.Bodies.SmallBody(x, r, bytesMax)
+// readBody reads a body of at most bytesMax bytes.
+func readBody(
+	x *response.Exchange, r *http.Request, budget *admission.Bodies, bytesMax int64, errTooLarge error,
+) ([]byte, error) {
+	body, done := budget.SmallBody(x, r, bytesMax)
 	defer done()
 	content, err := io.ReadAll(body)
 	switch {

@@ -125,7 +125,7 @@ func sendYAML(ctx context.Context, x *response.Exchange, r *http.Request, value 
 
 // postGroup adds or replaces a group. Clients send YAML without a Content-Type.
 func (a *API) postGroup(ctx context.Context, x *response.Exchange, r *http.Request, path groupPath) error {
-	text, err := a.smallBody(x, r, rulegroups.FileBytesMax, rulegroups.ErrTooLarge)
+	text, err := readBody(x, r, a.config.Bodies, rulegroups.FileBytesMax, rulegroups.ErrTooLarge)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // HeaderRequestID holds the request id, which also appears in the logs.
@@ -54,13 +55,14 @@ type Exchange struct {
 	Sent          int64
 	Fault         *fault.Error // the error of the response, if any
 	Aborted       bool         // failed after the response started; the connection is aborted
-	Upload        upload
+	upload        upload
 	RejectedEarly bool // rejected while the client may still be sending a large body
 	Authenticated bool // carries a valid token
 	Caller        access.Caller
 	Audited       string   // the administrative request, "" for others
 	Audit         []change // what it changes
 
+	Ticket      *admit.Ticket // nil for writes and health checks
 	Statement   string        // the SQL statement, "" for other requests
 	Query       running.Query // zero unless the request is a query
 	SamplesRead int64         // by the query
@@ -79,14 +81,23 @@ func (x *Exchange) Code() string {
 
 // upload is a request's body as the client sends it. It records how far it was read.
 type upload struct {
-	io.Reader
+	body         io.Reader
+	ticket       *admit.Ticket
 	begun, ended bool
+}
+
+// OpenUpload returns the body of r.
+func (x *Exchange) OpenUpload(r *http.Request) io.Reader {
+	x.upload.body = r.Body
+	x.upload.ticket = x.Ticket
+	return &x.upload
 }
 
 // Read implements io.Reader.
 func (u *upload) Read(p []byte) (int, error) {
 	u.begun = true
-	n, err := u.Reader.Read(p)
+	defer u.ticket.AwaitClient()()
+	n, err := u.body.Read(p)
 	u.ended = u.ended || err != nil
 	return n, err
 }
@@ -104,6 +115,7 @@ func (x *Exchange) Write(b []byte) (int, error) {
 	if x.Status == 0 {
 		x.Status = http.StatusOK
 	}
+	defer x.Ticket.AwaitClient()()
 	n, err := x.ResponseWriter.Write(b)
 	x.Sent += int64(n)
 	return n, err
@@ -115,11 +127,17 @@ func (x *Exchange) AbortRead() {
 	_ = http.NewResponseController(x.ResponseWriter).SetReadDeadline(time.Unix(1, 0))
 }
 
+// Interrupt is AbortRead for the request body and the response.
+func (x *Exchange) Interrupt() {
+	x.AbortRead()
+	_ = http.NewResponseController(x.ResponseWriter).SetWriteDeadline(time.Unix(1, 0))
+}
+
 // isRejectedEarly reports whether the client may still be sending a large body. A client that waits for 100 Continue
 // sends nothing after any other response, and HTTP/2 ends a request without closing the connection.
 func (x *Exchange) isRejectedEarly(r *http.Request) bool {
-	waits := r.Header.Get("Expect") != "" && !x.Upload.begun
-	return r.ProtoMajor < 2 && (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.Upload.ended && !waits
+	waits := r.Header.Get("Expect") != "" && !x.upload.begun
+	return r.ProtoMajor < 2 && (r.ContentLength < 0 || r.ContentLength > discardedByServer) && !x.upload.ended && !waits
 }
 
 // Changes records a change that the request makes in its audit line.

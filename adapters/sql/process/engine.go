@@ -23,6 +23,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -54,6 +55,8 @@ type Options struct {
 	IdleBytesMax int64
 	// IdleAccount is charged with their memory, and they end when it cannot cover them. It may be nil.
 	IdleAccount aggregate.MemoryBudget
+	// Gate admits the patterns and queries that statements compute. It may be nil.
+	Gate *admit.Gate
 	// Threads bounds the worker threads of a statement. It gets fewer if MemoryBytesMax is too small for them.
 	Threads int
 	// Now returns the time for now() in statements. Nil means the system clock.
@@ -155,7 +158,11 @@ func (e *Engine) serve(
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	keepAlive := context.AfterFunc(ctx, process.kill)
-	c := &session{from: process.requests, to: process.messages, source: source, scans: map[int]openScan{}}
+	admitted, ticket := e.options.Gate.Open(ctx, admit.Options{})
+	defer ticket.Close()
+	c := &session{
+		from: process.requests, to: process.messages, source: source, ticket: ticket, scans: map[int]openScan{},
+	}
 	var tasks sync.WaitGroup
 	watching, stopWatching := context.WithCancel(ctx)
 	tasks.Go(func() {
@@ -170,7 +177,7 @@ func (e *Engine) serve(
 			cancel(err)
 		}
 	})
-	outcome, err := c.run(ctx)
+	outcome, err := c.run(admitted)
 	if err == nil {
 		err = result.finish()
 	}

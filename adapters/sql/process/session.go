@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -34,6 +35,7 @@ type session struct {
 	from   *wire.RequestReader
 	to     *wire.Writer
 	source outbound.TableSource
+	ticket *admit.Ticket // for the patterns that the statement computes
 
 	scans     map[int]openScan
 	scanBytes int // of their selections
@@ -43,7 +45,8 @@ type session struct {
 
 type openScan struct {
 	outbound.SampleScan
-	bytes int
+	bytes  int
+	weight int64
 }
 
 // run serves requests until the statement has ended, and returns its outcome. Its errors are errExited, those of
@@ -82,6 +85,11 @@ func (c *session) copyResult(to io.Writer, from io.Reader) error {
 
 // serve sends the series of a response, and returns the rest of it.
 func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
+	weight := weighRequest(r)
+	if err := c.ticket.Add(weight); err != nil {
+		return response, err
+	}
+	defer c.ticket.Subtract(weight)
 	switch {
 	case r.Warnings != nil:
 		c.warnings.Store(&r.Warnings)
@@ -175,17 +183,25 @@ func (c *session) startScan(page wire.Page) error {
 	if len(c.scans) >= openScansMax || c.scanBytes+bytes > scanBytesMax {
 		return statement.ErrTooLarge
 	}
+	weight := weighSelect(&page.Select)
+	if err := c.ticket.Add(weight); err != nil {
+		return err
+	}
+	c.ticket.Keep(weight)
 	selector, err := selectorOf(page.Select)
 	if err != nil {
 		return err
 	}
-	c.scans[page.Scan] = openScan{SampleScan: c.source.Scan(selector), bytes: bytes}
+	c.scans[page.Scan] = openScan{SampleScan: c.source.Scan(selector), bytes: bytes, weight: weight}
 	c.scanBytes += bytes
 	return nil
 }
 
 func (c *session) closeScan(number int) {
-	c.scanBytes -= c.scans[number].bytes
+	scan := c.scans[number]
+	c.scanBytes -= scan.bytes
+	c.ticket.Keep(-scan.weight)
+	c.ticket.Subtract(scan.weight)
 	delete(c.scans, number)
 }
 

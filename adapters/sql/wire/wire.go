@@ -95,11 +95,11 @@ type Select struct {
 	Tags     []Match // all must hold
 }
 
-// Bytes estimates the memory that the node needs to hold a selection.
+// Bytes estimates the memory that the node needs to hold a selection, without compiling its patterns.
 func (s *Select) Bytes() (bytes int) {
-	const stringBytes, compiledFactor = 16, 64
+	const stringBytes = 16
 	for _, m := range s.Tags {
-		bytes += len(m.Key) + compiledFactor*len(m.Pattern)
+		bytes += len(m.Key) + len(m.Pattern)
 		for _, value := range m.Values {
 			bytes += stringBytes + len(value)
 		}

@@ -1,0 +1,34 @@
+package process_test
+
+import (
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/ports/admit"
+)
+
+func TestComputedPatternsAreAdmitted(t *testing.T) {
+	const limit = 1 << 20
+	engine := process.New(process.Options{
+		MemoryBytesMax: 128 << 20, Threads: 2, Gate: admit.NewGate(admit.Limits{Lane: limit, Read: limit}),
+		Failed: func(err error) { t.Log(err) }, SandboxIncomplete: func([]string) {},
+	})
+	for text, want := range map[string]*fault.Error{
+		`FROM aggregate('cpu', "match.host" := '\pL{' || '990}')`: admit.ErrTooHeavy,
+		"FROM promql('cpu{host=~`\\pL{' || '990}`}')":             admit.ErrTooHeavy,
+		`FROM promql('cpu' || repeat(' ', 500000))`:               admit.ErrTooHeavy,
+		`FROM cpu WHERE host ~ '\pL{150}'`:                        admit.ErrTooHeavy,
+		`SELECT max(value) FROM cpu WHERE host ~ '\pL{150}'`:      admit.ErrTooHeavy,
+
+		// Each call gives its weight back.
+		`FROM aggregate('cpu', "match.host" := '\pL{1,40}') UNION ALL
+			FROM aggregate('cpu', "match.host" := '\pL{1,41}')`: nil,
+	} {
+		_, err := runOn(t.Context(), t, engine, source{}, text, statement.CSV)
+		if (want == nil) != (err == nil) || (want != nil && fault.From(err).Code() != want.Code()) {
+			t.Errorf("%s: %v, want %v", text, err, want)
+		}
+	}
+}
