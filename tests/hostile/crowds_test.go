@@ -48,8 +48,8 @@ var (
 	listParameters  = strings.Fields("metric param rule_name[] rule_group[] file[] creator")
 	plainParameters = strings.Fields("active agg approx bottom bucket by copies cursor db dry_run end ended " +
 		"exclude_alerts expired fill format freshness from group group_by group_limit group_next_token hold id ids " +
-		"inhibited keep key level limit list mode muted name org overwrite pending points precision replace scrapePool " +
-		"seconds silenced start state step strings time timeout timezone to top type verbose where window " +
+		"inhibited keep key level limit list mode muted name org overwrite pending points precision replace " +
+		"scrapePool seconds silenced start state step strings time timeout timezone to top type verbose where window " +
 		"window_offset without")
 )
 

@@ -48,7 +48,8 @@ func TestShapeBoundsTheProgram(t *testing.T) {
 
 func TestListsAreNotCompiled(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
-	patterns := []string{"", "a|", "a||b", "a|\x01", "a|\u0085", "a|\xff", strings.Repeat("x", metric.SeriesKeyBytesMax+1)}
+	patterns := []string{"", "a|", "a||b", "a|\x01", "a|\u0085", "a|\xff"}
+	patterns = append(patterns, strings.Repeat("x", metric.SeriesKeyBytesMax+1))
 	for range testseed.Cases(t, 10_000) {
 		patterns = append(patterns, randomPattern(r))
 	}
@@ -90,8 +91,8 @@ func TestWeightCoversTheCompiledPattern(t *testing.T) {
 		letters[i] = string(rune(0x4e00+2*i)) + "x"
 	}
 	for _, pattern := range []string{
-		`\pL{990}`, `[\pL\pN]{400}`, `(?:ab){1000}`, strings.Repeat(`\pL`, 2000), strings.Repeat(".?", 4000), hosts(5000),
-		"(" + strings.Join(letters, "|") + ")y",
+		`\pL{990}`, `[\pL\pN]{400}`, `(?:ab){1000}`, strings.Repeat(`\pL`, 2000), strings.Repeat(".?", 4000),
+		hosts(5000), "(" + strings.Join(letters, "|") + ")y",
 	} {
 		var kept [copies]metric.Matchers
 		before := heapBytes()
