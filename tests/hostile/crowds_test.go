@@ -30,7 +30,7 @@ const (
 )
 
 var (
-	costlyFilters = []string{"a=~" + costly, "b=~" + costly}
+	costlyFilters = []string{`a=~"` + costly + `"`, `b=~"` + costly + `"`}
 	longList      = slices.Repeat([]string{strings.Repeat("x", 30)}, 5000)
 )
 
