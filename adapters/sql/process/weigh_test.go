@@ -1,6 +1,8 @@
 package process_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
@@ -15,12 +17,17 @@ func TestComputedPatternsAreAdmitted(t *testing.T) {
 		MemoryBytesMax: 128 << 20, Threads: 2, Gate: admit.NewGate(admit.Limits{Lane: limit, Read: limit}),
 		Failed: func(err error) { t.Log(err) }, SandboxIncomplete: func([]string) {},
 	})
+	hosts := make([]string, 200)
+	for i := range hosts {
+		hosts[i] = fmt.Sprintf("repeat('x', 8000) || '%d'", i)
+	}
+	where := " WHERE host IN (" + strings.Join(hosts, ",") + ")"
 	for text, want := range map[string]*fault.Error{
 		`FROM aggregate('cpu', "match.host" := '\pL{' || '990}')`: admit.ErrTooHeavy,
 		"FROM promql('cpu{host=~`\\pL{' || '990}`}')":             admit.ErrTooHeavy,
 		`FROM promql('cpu' || repeat(' ', 500000))`:               admit.ErrTooHeavy,
-		`FROM cpu WHERE host ~ '\pL{150}'`:                        admit.ErrTooHeavy,
-		`SELECT max(value) FROM cpu WHERE host ~ '\pL{150}'`:      admit.ErrTooHeavy,
+		"FROM cpu" + where:                   admit.ErrTooHeavy,
+		"SELECT max(value) FROM cpu" + where: admit.ErrTooHeavy,
 
 		// Each call gives its weight back.
 		`FROM aggregate('cpu', "match.host" := '\pL{1,40}') UNION ALL
@@ -28,7 +35,7 @@ func TestComputedPatternsAreAdmitted(t *testing.T) {
 	} {
 		_, err := runOn(t.Context(), t, engine, source{}, text, statement.CSV)
 		if (want == nil) != (err == nil) || (want != nil && fault.From(err).Code() != want.Code()) {
-			t.Errorf("%s: %v, want %v", text, err, want)
+			t.Errorf("%.100s: %v, want %v", text, err, want)
 		}
 	}
 }
