@@ -22,6 +22,9 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	}
 	const sum = "SELECT sum FROM aggregate('cents', agg := 'sum', "
 	f(sum+`"not.customer" := ('test', 'o''demo'))`, "100")
+	f(sum+`"not.customer" := []::text[])`, "123")
+	f(sum+`"not.customer" := [], "not.port" := 9)`, "103")
+	f(sum+`"not.customer" := NULL::text[])`, rejected+"is NULL")
 	f(sum+`"tag.port" := (42, 'none'))`, "103")
 	f(sum+`"tag.customer" := ('test', NULL))`, rejected+"has a NULL")
 	f(sum+`"tag.customer" := {'a': 'test'})`, rejected+"is a struct")
@@ -37,7 +40,8 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 		"month(min(time))", "left(time::text, 7)", "day(local_time(time, 'America/New_York'))", "time >= '2025-03-01'",
 		"time BETWEEN DATE '2025-02-01' AND now()", "time >= TIMESTAMP '2025-03-01 00:00:00'",
 		"time >= date_trunc('month', now())", "time IN ('2025-03-01', '2025-04-01')", "time::text LIKE '2025-03%'",
-		"local_start >= now() - INTERVAL '3 hours'",
+		"local_start >= now() - INTERVAL '3 hours'", "local_start >= '2025-02-28T23:00:00.000Z'",
+		"local_time(time, 'Europe/Rome') BETWEEN '2025-02-28T23:00:00Z' AND '2025-04-01'",
 	} {
 		f("SELECT "+wrong+months, warned)
 	}
@@ -57,6 +61,7 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 		"extract(epoch FROM time) - epoch(time)":                          "0",
 		"epoch(window_end - time) / 3600":                                 "743",
 		"time >= '2025-03-01T00:00:00+01:00'":                             "true",
+		"time >= '2025-02-28T23:00:00.000Z'":                              "true",
 		"(SELECT max(day(time)) FROM cents)":                              "3",
 		"*":                                                               "2025-02-28T23:00:00 UTC,2025-03-31T22:00:00 UTC,123,false",
 	} {

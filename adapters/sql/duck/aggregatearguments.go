@@ -57,6 +57,7 @@ func (r *run) addParameter(to url.Values, argument string, value mapping.Value) 
 	}
 	texts, err := textsOf(argument, value)
 	switch {
+	case strings.HasPrefix(name, "not.") && isEmptyList(value): // it excludes nothing
 	case name == "fill" && mapping.IsNullValue(value):
 		to.Add(name, "null")
 	case err != nil:
@@ -125,6 +126,10 @@ func textsOf(argument string, value mapping.Value) (texts []string, err error) {
 		texts = append(texts, some...)
 	}
 	return texts, nil
+}
+
+func isEmptyList(value mapping.Value) bool {
+	return !mapping.IsNullValue(value) && typeOfValue(value) == mapping.TypeList && mapping.GetListSize(value) == 0
 }
 
 func typeOfValue(value mapping.Value) mapping.Type {

@@ -31,8 +31,8 @@ const (
 		"way; write local_time(time, 'zone')"
 	warningMixedTimes = "a column is computed from both UTC and local times, and is written without Z; convert all " +
 		"of them with local_time(time, 'zone')"
-	warningLocalBound = "a local time is compared with a time that has an offset, and so is read as UTC; compare " +
-		"the column time with it, or omit the offset"
+	warningLocalBound = "a local time is compared with a time that has an offset or Z, and so is read as UTC; " +
+		"compare the column time with it, or omit the offset"
 )
 
 func isAtTimeZone(n node) bool { return strings.EqualFold(n.text(keyFunctionName), atTimeZone) }
@@ -42,7 +42,7 @@ func convertsZone(n node) bool {
 		sameName(lastName(n), columnLocalStart)
 }
 
-// comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset.
+// comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset, or Z.
 func comparesLocalWithOffset(n node) bool {
 	if class := n.text(keyClass); class != "COMPARISON" && class != "BETWEEN" {
 		return false
@@ -54,7 +54,8 @@ func comparesLocalWithOffset(n node) bool {
 			operand = operand.child(keyChild)
 		}
 		local = local || len(operand.find(convertsZone)) == 1 // a second conversion leads back to an instant
-		offset = offset || offsetEnd.MatchString(operand.child(keyValue).text(keyValue))
+		text := operand.child(keyValue).text(keyValue)
+		offset = offset || offsetEnd.MatchString(text) || zoned.MatchString(text)
 	}
 	return local && offset
 }
