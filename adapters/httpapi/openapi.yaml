@@ -165,7 +165,9 @@ paths:
             text/csv: {schema: {type: string}}
             application/vnd.apache.parquet: {schema: {type: string, format: binary}}
             application/vnd.raftmetrics.samples: {schema: {type: string, format: binary}}
-        default: {$ref: "#/components/responses/Error"}
+        # With a default, generated clients decode NDJSON as an error, since its content type contains "json".
+        4XX: {$ref: "#/components/responses/Error"}
+        5XX: {$ref: "#/components/responses/Error"}
     post:
       operationId: importSamples
       tags: [Samples]
@@ -217,7 +219,7 @@ paths:
       description: For tools that take only a URL. The statement is the same as for POST.
       parameters:
         - {name: q, in: query, required: true, schema: {type: string, maxLength: 65536}, example: SHOW TABLES}
-        - &sqlParam {name: param, in: query, schema: {type: array, items: {type: string}}, description: "The values of $1, $2 and so on, as strings"}
+        - &sqlParam {name: param, in: query, schema: {type: array, items: {type: string}}, description: "The values of $1, $2 and so on, as strings. A URL has at most 64 parameters; send more in JSON"}
         - {name: format, in: query, schema: {type: string, enum: [json, csv, parquet, arrow], default: csv}}
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"

@@ -76,6 +76,11 @@ func TestClientsCanBeGenerated(t *testing.T) {
 			if !identifier.MatchString(operation.OperationID) {
 				t.Errorf("%s %s has the operationId %q, want an identifier", method, path, operation.OperationID)
 			}
+			if ok := operation.Responses.Status(http.StatusOK); ok != nil &&
+				ok.Value.Content["application/x-ndjson"] != nil && operation.Responses.Default() != nil {
+				t.Errorf("%s %s returns NDJSON, which clients decode as its default response; name 4XX and 5XX",
+					method, path)
+			}
 		}
 	}
 	for line := range strings.Lines(openAPIText) {
