@@ -65,6 +65,9 @@ var (
 	errIdle               = failure(idleSessionTimeout, "this connection was idle for too long; connect again")
 	// Drivers recognize this message, and prepare the statement again.
 	errColumnsChanged = failure(featureNotSupported, "cached plan must not change result type")
+	// Preparing again seldom helps here, and some drivers show no hint.
+	errPrecisionChanged = failure(featureNotSupported, "cached plan must not change result type; "+
+		"if a parameter may have a fraction, cast it with ::DOUBLE PRECISION")
 )
 
 var kindStates = map[fault.Kind]string{
@@ -110,7 +113,7 @@ func stateOf(e *fault.Error) string {
 // responseTo returns the message that reports err.
 func responseTo(err error, severity string) *pgproto3.ErrorResponse {
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity}
-	if errors.Is(err, errColumnsChanged) {
+	if errors.Is(err, errColumnsChanged) || errors.Is(err, errPrecisionChanged) {
 		r.Routine = "RevalidateCachedQuery"
 		r.Hint = "The metric's tags have changed, or a column's type depends on a parameter that needs a cast."
 	}

@@ -169,7 +169,7 @@ func (c *session) describePortal(name string) error {
 	switch p := c.portals[name]; {
 	case p == nil:
 		return noPortal(name)
-	case p.statement.columns == nil && p.statement.returnsRows():
+	case p.statement.returnsRows() && (p.statement.columns == nil || (len(p.parameters) > 0 && p.callerKey == "")):
 		c.undescribed = p
 	default:
 		c.sendColumns(p.statement.columns, p.formats)

@@ -66,6 +66,9 @@ type result struct {
 // Describe implements sqlrows.Receiver.
 func (r *result) Describe(d statement.Description) error {
 	c, p := r.session, r.portal
+	if r.describe && slices.EqualFunc(p.statement.columns, d.Columns, sameExceptForPrecision) {
+		p.statement.columns = d.Columns // the client is about to get them
+	}
 	if err := c.setColumns(p.statement, d.Columns); err != nil {
 		return err
 	}
@@ -90,6 +93,15 @@ func (r *result) Describe(d statement.Description) error {
 		c.sendColumns(d.Columns, p.formats)
 	}
 	return nil
+}
+
+var numberTypes = []statement.Type{
+	statement.Int16, statement.Int32, statement.Int64, statement.Float32, statement.Float64, statement.Decimal,
+}
+
+// sameExceptForPrecision reports whether two columns differ at most as 1 - $1 does with and without a fraction.
+func sameExceptForPrecision(a, b statement.Column) bool {
+	return a == b || (a.Name == b.Name && slices.Contains(numberTypes, a.Type) && slices.Contains(numberTypes, b.Type))
 }
 
 // lengthBytes is the size of the length of a message or a value.
@@ -158,6 +170,8 @@ func (c *session) setColumns(s *prepared, columns []statement.Column) error {
 		return failure(programLimitExceeded, "the result has more than %d columns", math.MaxInt16)
 	case s.references == 0, slices.Equal(s.columns, columns):
 		return nil
+	case slices.EqualFunc(s.columns, columns, sameExceptForPrecision):
+		return errPrecisionChanged
 	case s.columns != nil:
 		return errColumnsChanged
 	}

@@ -54,6 +54,9 @@ func engineError(sql, text string) *fault.Error {
 	if textAsNumber.MatchString(message) {
 		message += hintTagsAreText
 	}
+	if stringInSum.MatchString(message) {
+		message += hintCastOperand
+	}
 	return at(fault.New(fault.Invalid, CodeInvalid, message), r.Position)
 }
 
@@ -69,6 +72,11 @@ const (
 	hintTagsAreText = "; tags are text: write tag = '42' for one value, tag::BIGINT >= 500 for a range, or " +
 		"TRY_CAST(tag AS BIGINT) if some are not numbers"
 )
+
+// stringInSum matches the error of 1 + '0.15', whose string might also be a date.
+var stringInSum = regexp.MustCompile(`^Could not choose a best candidate .* "[+-]\([^"]*STRING_LITERAL`)
+
+const hintCastOperand = " Cast a string that is a number with ::DOUBLE, and a duration with ::INTERVAL."
 
 // noMetric returns the error for a table that does not exist.
 func noMetric(name, position string) *fault.Error {

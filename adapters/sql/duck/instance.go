@@ -6,7 +6,7 @@
 //  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go, tree.go).
 //  2. rejectCalls rejects functions that do more than compute values (allowlist.go, functions.txt).
 //  3. makeTables creates a view for each metric that the statement names (run.go), and bind replaces parameters by
-//     constants (parameters.go).
+//     constants (parameters.go), and widenFractions keeps DuckDB from rounding them (fractions.go).
 //  4. trace finds the sums of doubles and the local times in DuckDB's plan (lineage.go, origin.go).
 //  5. selectSamples finds the times and tags that each reference to a metric may need (select.go, planner.go).
 //  6. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the

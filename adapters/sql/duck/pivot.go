@@ -115,7 +115,7 @@ func (r *run) respell(entry node, kinds []string) error {
 		if err != nil {
 			return fault.New(fault.Invalid, CodeInvalid, "a value of PIVOT: "+fault.From(err).Message())
 		}
-		if equal {
+		if equal && !r.fractions.isRoundedTo(name, text, kinds[i]) {
 			respelled, err := r.renderer.parseExpression(quoteString(text))
 			if err != nil {
 				return err

@@ -137,6 +137,17 @@ func readExpressionOfPlan(n node) {
 	}
 }
 
+// roundingOf returns the decimals that an expression keeps, if it is a cast to integers or decimals.
+func roundingOf(n node) (scale int, rounds bool) {
+	if n.text(keyExpressionClass) != "BOUND_CAST" {
+		return 0, false
+	}
+	return scaleOf(n.child(keyReturnType))
+}
+
+// holdsText reports whether an expression is a string, or a list of them.
+func holdsText(n node) bool { return elementType(n.child(keyReturnType)).text(keyID) == "VARCHAR" }
+
 // separatePredicate moves the conditions of a join that do not compare its two sides to its predicate.
 func separatePredicate(join node) {
 	var comparisons, others []any

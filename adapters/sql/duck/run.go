@@ -49,6 +49,7 @@ type run struct {
 	written        written
 	parameters     []statement.Parameter // as they were bound
 	arrays         map[int]bool          // the indexes of those that stand for an element of an array
+	fractions      fractions             // among them
 	parameterCount int                   // before the translation, which may drop some
 	session        statement.Session
 	macros         map[string]bool // those of the library that exist
@@ -244,7 +245,14 @@ func (r *run) translate(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.fractions = fractionsOf(parsed, r.parameters)
+	if parsed, err = r.widenFractions(parsed, r.fractions.remoteArguments(parsed)...); err != nil {
+		return nil, err
+	}
 	if err := r.evaluateCalls(parsed); err != nil {
+		return nil, err
+	}
+	if parsed, err = r.widenFractions(parsed, parsed); err != nil {
 		return nil, err
 	}
 	if r.dialect != statement.PostgreSQL {
@@ -289,6 +297,9 @@ func (r *run) execute(start wire.Start) error {
 	}
 	r.warnOfWindowZones(parsed)
 	if parsed, err = r.typeLiterals(parsed); err != nil {
+		return err
+	}
+	if err := r.rejectRoundedFractions(parsed); err != nil {
 		return err
 	}
 	p := &planner{run: r, ctes: map[int]row{}}

@@ -237,6 +237,25 @@ func (t userType) modifier() int {
 	return t.modifiers[0].child(keyValue).number(keyValue)
 }
 
+// elementType returns the innermost type of a list or an array, and any other type itself. Plans write types alike.
+func elementType(kind node) node {
+	for kind.text(keyID) == "LIST" || kind.text(keyID) == "ARRAY" {
+		kind = kind.child(keyTypeInfo).child("child_type")
+	}
+	return kind
+}
+
+// scaleOf returns the decimals that a type or its elements keep, if they are integers or decimals.
+func scaleOf(kind node) (scale int, isExact bool) {
+	switch kind = elementType(kind); kind.text(keyID) {
+	case "DECIMAL":
+		return max(0, kind.child(keyTypeInfo).number(keyScale)), true
+	case "UBIGINT", "HUGEINT", "UHUGEINT", "BIGNUM":
+		return 0, true
+	}
+	return 0, integerTypes[kind.text(keyID)]
+}
+
 // pivotValues returns the expressions in an entry of the list of a PIVOT with this many expressions. It returns none if
 // the entry has only names, which stand for their text.
 func pivotValues(entry node, width int) []node {

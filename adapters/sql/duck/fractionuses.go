@@ -1,0 +1,169 @@
+package duck
+
+import (
+	"sync"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// literalForm is how bind has written a parameter.
+type literalForm uint8
+
+const (
+	asString  literalForm = 1 << iota // '0.15'
+	asInteger                         // '0.15'::INTEGER, where a client has sent text for the type that was inferred
+	asFloat                           // '0.15'::DOUBLE
+)
+
+var literalForms = map[statement.Type]literalForm{
+	statement.Unknown: asString, statement.Text: asString,
+	statement.Int16: asInteger, statement.Int32: asInteger, statement.Int64: asInteger,
+	statement.Float32: asFloat, statement.Float64: asFloat, statement.Decimal: asFloat,
+}
+
+// fractions are the parameters of a statement, and the elements of its arrays, that are numbers with a fraction.
+type fractions struct {
+	forms      map[string]literalForm // by their text
+	checkedSQL string                 // a statement that is known to round none of them
+}
+
+func fractionsOf(parsed node, values []statement.Parameter) fractions {
+	forms := map[string]literalForm{}
+	mayRoundFloats := sync.OnceValue(func() bool {
+		return parsed.contains(func(n node) bool { return castsTo(n, "DECIMAL") })
+	})
+	for _, value := range values {
+		form := literalForms[value.Type&^statement.Array]
+		if form == 0 || (form == asFloat && !mayRoundFloats()) {
+			continue
+		}
+		for _, text := range pgsql.Fractions(value.Text) {
+			forms[text] |= form
+		}
+	}
+	return fractions{forms: forms}
+}
+
+// isRoundedTo reports whether text is one of them, and has lost digits by a cast to an integer or a DECIMAL.
+func (f fractions) isRoundedTo(text, result, kind string) bool {
+	given, _ := pgsql.ParseFraction(text)
+	kept, _ := pgsql.ParseFraction(result)
+	return f.forms[text] != 0 && kept != given && kind != "DOUBLE" && kind != "FLOAT"
+}
+
+// fractionUse is a place in a statement that has one of its fractions.
+type fractionUse struct {
+	pgsql.Fraction
+	text      string
+	form      literalForm
+	literal   node // the constant, with the cast of its form
+	cast      node // that the statement applies to it, if any
+	isOperand bool // of an expression, and not of a clause, a table function or a macro, which may cast it again
+	place     place
+
+	// What findRounding has found:
+	isRounded   bool
+	isEvaluated bool // by the binder, so the plan lacks it
+}
+
+// place is equal for the uses that must stay equal, such as those in a select item and in GROUP BY.
+type place struct {
+	query      int // numbers the SELECTs
+	expression string
+	text       string
+}
+
+func (u *fractionUse) isInteger() bool { return u.form == asInteger }
+
+// isText reports whether a parameter is still a string after the cast that the statement applies.
+func (u *fractionUse) isText() bool {
+	return u.form == asString && (u.cast == nil || castsTo(u.cast, "VARCHAR"))
+}
+
+// isSuspect reports whether a cast that rounds deserves a warning. One from a float to an integer is meant to round.
+func (u *fractionUse) isSuspect() bool { return u.form != asFloat || castsTo(u.cast, "DECIMAL") }
+
+// constant returns the value of the constant in the literal.
+func (u *fractionUse) constant() node {
+	if u.literal.text(keyClass) == "CAST" {
+		return u.literal.child(keyChild).child(keyValue)
+	}
+	return u.literal.child(keyValue)
+}
+
+// useAt returns the use whose literal is n, or nil.
+func (f fractions) useAt(n node) *fractionUse {
+	text, form := stringOf(n), asString
+	switch {
+	case castsTo(n, "SMALLINT", "INTEGER", "BIGINT"):
+		text, form = stringOf(n.child(keyChild)), asInteger
+	case castsTo(n, "FLOAT", "DOUBLE", typeNumeric):
+		text, form = stringOf(n.child(keyChild)), asFloat
+	}
+	if f.forms[text]&form == 0 {
+		return nil
+	}
+	fraction, _ := pgsql.ParseFraction(text)
+	return &fractionUse{Fraction: fraction, text: text, form: form, literal: n}
+}
+
+// usesIn returns the uses in a part of a statement, except for those in its remoteArguments.
+func (f fractions) usesIn(part node) (uses []*fractionUse) {
+	if len(f.forms) == 0 {
+		return nil
+	}
+	queries := 0
+	var visit func(n, parent node, query int)
+	visit = func(n, parent node, query int) {
+		if n.text(keyType) == typeSelect {
+			queries++
+			query = queries
+		}
+		var cast node
+		if n.text(keyClass) == "CAST" {
+			cast = n
+		} else if preparesCast(n) && castsTo(parent, "DECIMAL") {
+			cast = parent
+		}
+		var expression string
+		n.each(func(child node) {
+			u := f.useAt(child)
+			if u == nil {
+				if !isRemoteCall(child) {
+					visit(child, n, query)
+				}
+				return
+			}
+			if expression == "" {
+				expression = spelling(n)
+			}
+			u.cast, u.place = cast, place{query: query, expression: expression, text: u.text}
+			u.isOperand = n[keyClass] != nil && parent.text(keyType) != typeTableFunction &&
+				!isMacro(n.text(keyFunctionName))
+			uses = append(uses, u)
+		})
+	}
+	visit(part, nil, 0)
+	return uses
+}
+
+// preparesCast reports whether n is the call with which markCast wraps the operand of a cast to DECIMAL.
+func preparesCast(n node) bool { return n.text(keyFunctionName) == "pg_rounded" }
+
+// isRemoteCall reports whether n is a call of aggregate() or promql(), which the nodes evaluate when DuckDB binds it.
+func isRemoteCall(n node) bool {
+	name := n.child(keyFunction).text(keyFunctionName)
+	return n.text(keyType) == typeTableFunction && (name == aggregateTable || sameName(name, "promql"))
+}
+
+// remoteArguments returns the arguments of such calls, if any may have a fraction.
+func (f fractions) remoteArguments(parsed node) (arguments []node) {
+	if len(f.forms) == 0 {
+		return nil
+	}
+	for _, call := range parsed.find(isRemoteCall) {
+		arguments = append(arguments, nodes(call.child(keyFunction).list(keyChildren))...)
+	}
+	return arguments
+}
