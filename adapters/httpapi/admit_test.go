@@ -69,14 +69,14 @@ func TestPatternsOfARequestAreBoundedTogether(t *testing.T) {
 	}
 	const costly = `a=~"\pL{990}"`
 	for target, want := range map[string]int{
-		"/api/v2/alerts?" + repeat("filter", costly, 300):                                       400,
+		"/api/v2/alerts?" + repeat("filter", costly, 300):                                        400,
 		"/api/v2/alerts?" + repeat("filter", costly, 5) + repeat("receiver_matchers", costly, 5): 400,
-		"/api/v2/alerts/groups?" + repeat("filter", "a=~"+strings.Repeat("x{999}", 9), 1000):    400,
-		"/api/v2/silences?" + repeat("filter", costly, 10):                                      400,
-		"/api/v2/receivers?" + repeat("receiver_matchers", costly, 10):                          400,
-		"/api/v1/series?" + repeat("match[]", costlyQuery, 100):                                 422,
+		"/api/v2/alerts/groups?" + repeat("filter", "a=~"+strings.Repeat("x{999}", 9), 1000):     400,
+		"/api/v2/silences?" + repeat("filter", costly, 10):                                       400,
+		"/api/v2/receivers?" + repeat("receiver_matchers", costly, 10):                           400,
+		"/api/v1/series?" + repeat("match[]", costlyQuery, 100):                                  422,
 
-		"/api/v2/alerts?" + repeat("filter", costly, 2):         200,
+		"/api/v2/alerts?" + repeat("filter", costly, 2):          200,
 		"/api/v2/alerts?" + repeat("filter", `a=~"web-.*"`, 300): 200,
 	} {
 		if w := rg.do(request("GET", target, "")); w.Code != want {

@@ -93,7 +93,7 @@ func New(config Config) (*Server, error) {
 		bodies: admission.NewBodies(config.BodyBytesInFlightMax, config.BodyAccount),
 		ids:    response.NewRequestIDs(),
 
-		readBodies: admission.NewBodies(config.ReadBodyBytesMax, nil),
+		readBodies: admission.NewReadBodies(config.ReadBodyBytesMax),
 	}
 	if s.console, err = console.Files(); err != nil {
 		return nil, err

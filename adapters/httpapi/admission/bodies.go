@@ -20,8 +20,9 @@ const (
 // and never waits for it, so bodies cannot deadlock. If the budget is exhausted, stalled bodies are evicted, and if
 // that is not enough, the body that needs more is rejected.
 type Bodies struct {
-	account aggregate.MemoryBudget
-	mu      struct {
+	account      aggregate.MemoryBudget
+	favoursShort bool
+	mu           struct {
 		sync.Mutex
 		free     int64
 		arriving map[*Reservation]struct{}
@@ -35,10 +36,19 @@ func NewBodies(size int64, account aggregate.MemoryBudget) *Bodies {
 	return budget
 }
 
+// NewReadBodies returns a budget of size bytes for the bodies of queries. When it is exhausted, a body also evicts
+// longer ones, so that a crowd of heavy queries does not lock out a dashboard.
+func NewReadBodies(size int64) *Bodies {
+	budget := NewBodies(size, nil)
+	budget.favoursShort = true
+	return budget
+}
+
 // Reservation is the memory that one body has reserved. The lock of the budget guards its fields.
 type Reservation struct {
 	budget   *Bodies
 	abort    func() // interrupts a read; called with the lock held, never after Close
+	length   int64  // that the body has at most; set by SmallBody
 	held     int64
 	since    time.Time // time of the last step
 	released bool
@@ -65,7 +75,7 @@ func (s *Reservation) Reach(size int64) (int64, bool) {
 	defer s.budget.mu.Unlock()
 	more := (size - s.held + ReserveStepBytes - 1) / ReserveStepBytes * ReserveStepBytes
 	s.since = time.Now()
-	if s.released || !s.budget.makeFree(more) {
+	if s.released || (!s.budget.makeFree(more) && !s.budget.evictLonger(s, more)) {
 		s.release()
 		return 0, false
 	}
@@ -137,9 +147,32 @@ func (budget *Bodies) makeFree(size int64) bool {
 		if budget.mu.free >= size {
 			break
 		}
-		s.evict()
+		if s.held > 0 {
+			s.evict()
+		}
 	}
 	return true
+}
+
+// evictLonger evicts bodies that are longer than s until size bytes are free, and reports whether they are. The caller
+// holds the lock.
+func (budget *Bodies) evictLonger(s *Reservation, size int64) bool {
+	if !budget.favoursShort {
+		return false
+	}
+	for other := range budget.mu.arriving {
+		if budget.mu.free < size && other.held > 0 && other.length > s.length {
+			other.evict()
+		}
+	}
+	return budget.mu.free >= size
+}
+
+// expect records how long the body is at most.
+func (s *Reservation) expect(length int64) {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	s.length = length
 }
 
 // charge takes bytes from the account, and evicts stalled bodies if that has too few. The caller holds the lock.

@@ -184,6 +184,11 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 // but any body can be evicted when it stalls. The caller must call done.
 func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
 	reservation, _ := budget.Admit(0, x.AbortRead)
+	if r.ContentLength < 0 {
+		reservation.expect(bytesMax)
+	} else {
+		reservation.expect(r.ContentLength)
+	}
 	return &limitedReader{
 		r: x.OpenUpload(r), left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation,
 		reserved: min(bytesMax, ReserveStepBytes),
