@@ -2,6 +2,7 @@ package duck
 
 import (
 	"sync"
+	"unique"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -69,8 +70,8 @@ type fractionUse struct {
 
 // place is equal for the uses that must stay equal, such as those in a select item and in GROUP BY.
 type place struct {
-	query      int // numbers the SELECTs
-	expression string
+	query      int                   // numbers the SELECTs
+	expression unique.Handle[string] // interned, or each element of a list would hash the whole list
 	text       string
 }
 
@@ -126,7 +127,7 @@ func (f fractions) usesIn(part node) (uses []*fractionUse) {
 		} else if preparesCast(n) && castsTo(parent, "DECIMAL") {
 			cast = parent
 		}
-		var expression string
+		expression := sync.OnceValue(func() unique.Handle[string] { return unique.Make(spelling(n)) })
 		n.each(func(child node) {
 			u := f.useAt(child)
 			if u == nil {
@@ -135,10 +136,7 @@ func (f fractions) usesIn(part node) (uses []*fractionUse) {
 				}
 				return
 			}
-			if expression == "" {
-				expression = spelling(n)
-			}
-			u.cast, u.place = cast, place{query: query, expression: expression, text: u.text}
+			u.cast, u.place = cast, place{query: query, expression: expression(), text: u.text}
 			u.isOperand = n[keyClass] != nil && parent.text(keyType) != typeTableFunction &&
 				!isMacro(n.text(keyFunctionName))
 			uses = append(uses, u)
