@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -12,7 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/ports/admit"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 const (
@@ -59,6 +64,29 @@ func TestOnlyHeavyReadsWait(t *testing.T) {
 
 		rg.expectAfter(t, 0, http.StatusOK, request("GET", formatPath+"?query="+url.QueryEscape(`a{b=~"c.*"}`), ""))
 		rg.expectAfter(t, 0, http.StatusCreated, request("POST", "/metrics", long+`{"metric_name":"m","value":1}`))
+	})
+}
+
+func TestAReadThatHasWaitedGetsItsResponse(t *testing.T) {
+	const timeout = 5 * time.Minute
+	gate := admit.NewGate(admit.Limits{Lane: laneBytes, Parked: laneBytes})
+	serve(t, func(c *Config) { c.Gate, c.QueryTimeout = gate, timeout }, func(t *testing.T, s *served) {
+		t.Helper()
+		_, other := gate.Open(t.Context(), admit.Options{})
+		if err := other.Add(laneBytes); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(timeout-time.Second, other.Close)
+		s.queries.EXPECT().Aggregate(gomock.Any(), gomock.Any()).DoAndReturn(
+			func(ctx context.Context, _ inbound.AggregateRequest) (aggregate.Result, error) {
+				<-ctx.Done()
+				return aggregate.Result{}, ctx.Err()
+			})
+		began, want := time.Now(), 2*timeout-time.Second
+		status, text := s.do(t, "GET", "/aggregate?metric=a&match.b="+url.QueryEscape(`\pL{990}`), "")
+		if took := time.Since(began); status != http.StatusGatewayTimeout || took != want {
+			t.Errorf("after %s: %d %s; want 504 after %s", took, status, text, want)
+		}
 	})
 }
 

@@ -47,8 +47,7 @@ const (
 	ShutdownTimeoutDefault      = 10 * time.Second
 
 	readHeaderTimeout = 5 * time.Second
-	// writeMargin is added to the query timeout to get a connection's write timeout. It covers reading the body and
-	// sending the response.
+	// writeMargin is the part of a connection's write timeout that covers reading the body and sending the response.
 	writeMargin = admission.ReadTimeoutMax + 15*time.Second
 	// idleTimeout exceeds the idle timeouts of load balancers (10 minutes at Google, 1 minute at Amazon). Otherwise
 	// they would send requests on connections that are being closed, and return 502.
@@ -63,6 +62,9 @@ const (
 	// adminMargin is the time allowed for sending the response to an administrative request.
 	adminMargin = 15 * time.Second
 )
+
+// writeTimeout returns a connection's write timeout. A read may wait for admission as long as it may run afterwards.
+func writeTimeout(queryTimeout time.Duration) time.Duration { return 2*queryTimeout + writeMargin }
 
 // NodeLinkPath is where Config.NodeLink is served.
 const NodeLinkPath = "/internal/link"

@@ -180,7 +180,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		Handler:           s,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       admission.ReadTimeoutMax,
-		WriteTimeout:      s.config.QueryTimeout + writeMargin,
+		WriteTimeout:      writeTimeout(s.config.QueryTimeout),
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    HeaderBytesMax,
 		ErrorLog:          log.New(serverLog{s.config.Logger}, "", 0),

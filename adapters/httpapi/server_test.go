@@ -165,7 +165,7 @@ func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
 		s.health.EXPECT().Health(gomock.Any()).Return(healthy)
 		conn := s.raw(t, "GET /health HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+"\r\n\r\n")
 		defer closeNow(t, conn)
-		<-time.After(QueryTimeoutDefault + writeMargin + time.Second)
+		<-time.After(writeTimeout(QueryTimeoutDefault) + time.Second)
 		if got, err := io.ReadAll(conn); err != nil || len(got) > 0 {
 			t.Errorf("read %q, %v; want nothing: the response was abandoned", got, err)
 		}
