@@ -47,6 +47,9 @@ const invalidOrders = `$ sed s/1002/null/ orders.json | python3 send.py || echo 
 set aside …null…number…
 4 orders, 3299 cents
 failed
+$ printf '\374\n' | cat - orders.json | PYTHONIOENCODING=utf-8 python3 send.py 2> log || grep -ac '^set aside' log
+4 orders, 3299 cents
+1
 $ printf '%s\n' '{' 7 null '{}' '{"number":1,"time":"2025-10-01T09:00:00Z","customer":"c","cents":NaN}' > bad.json
 $ printf '{"number":%s,"time":null,"customer":"c","cents":1}\n' $(seq 25) > timeless.json
 $ sed 's/null/"2025-10-01T09:00:00Z"/' timeless.json | paste -d '\n' - timeless.json bad.json > mixed.json

@@ -86,7 +86,8 @@ def event_of(line: str) -> dict[str, Any]:
 def main() -> int:
     if not all(node.startswith(("http://", "https://")) for node in NODES):
         raise RuntimeError("each of RAFTMETRICS_NODES must begin with http:// or https://")
-    lines = filter(None, map(str.strip, sys.stdin))
+    # A line that is not UTF-8 must not end the input. The node names its event as invalid.
+    lines = filter(None, (line.decode(errors="surrogateescape").strip() for line in sys.stdin.buffer))
     rejected = 0
     while batch := list(itertools.islice(lines, BATCH_SIZE)):
         events = []
