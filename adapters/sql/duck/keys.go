@@ -53,6 +53,7 @@ const (
 	keyLambdaExpr                 = "lambda_expr"
 	keyLeft                       = "left"
 	keyLimit                      = "limit"
+	keyLocationLength             = "query_location_length"
 	keyLower                      = "lower"
 	keyMap                        = "map"
 	keyModifiers                  = "modifiers"

@@ -113,7 +113,7 @@ func readExpressionOfPlan(n node) {
 	var parts []string
 	switch kind := n.text(keyType); {
 	case isUnfolded(n):
-		n.replaceWith(n.child(keyElseExpr))
+		removeWrapper(n)
 		return
 	case n.text(keyExpressionClass) != "BOUND_FUNCTION":
 		return
@@ -184,8 +184,17 @@ func (r *run) plan(sql string, parsed node, matters func(node) bool) (node, erro
 		s, moved := spanOf(n)
 		return moved && s.start < 0 && (isVariable(n) || matters(n))
 	}
+	if len(windowLeaves(parsed)) > 0 {
+		unfold := func(probe node) error {
+			return r.unfold(append(foldedLeaves(probe, matters), windowLeaves(probe)...))
+		}
+		if plan, err := r.planTree(parsed, unfold); err == nil {
+			return plan, nil
+		}
+	}
 	if len(foldedLeaves(parsed, matters)) > 0 {
-		if plan, err := r.planTree(parsed, func(probe node) error { return r.unfold(probe, matters) }); err == nil {
+		unfold := func(probe node) error { return r.unfold(foldedLeaves(probe, matters)) }
+		if plan, err := r.planTree(parsed, unfold); err == nil {
 			return plan, nil
 		}
 	}
@@ -243,7 +252,7 @@ func adoptOffsets(plan, parsed node) {
 	plan.walk(func(n node) {
 		start := offsetOf(n)
 		for _, candidate := range byStart[start] {
-			if s, _ := spanOf(candidate); s.inside < start+n.number("query_location_length") {
+			if s, _ := spanOf(candidate); s.inside < start+n.number(keyLocationLength) {
 				setOffset(n, len(planPrefix)+candidate.number(keyQueryLocation))
 				break
 			}

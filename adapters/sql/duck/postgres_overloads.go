@@ -218,7 +218,8 @@ func (r *run) planWithRemainders(parsed node) (node, error) {
 		for _, division := range probe.find(isDivision) {
 			division[keyFunctionName] = "%"
 		}
-		return r.unfold(probe, func(n node) bool { return n.text(keyFunctionName) == "%" })
+		isRemainder := func(n node) bool { return n.text(keyFunctionName) == "%" }
+		return r.unfold(append(foldedLeaves(probe, isRemainder), windowLeaves(probe)...))
 	})
 }
 

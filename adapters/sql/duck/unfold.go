@@ -7,6 +7,7 @@ import (
 
 // DuckDB's binder replaces a constant argument of a function by its value, so that a plan lacks the types and the
 // sources of its parts. An expression that depends on a parameter is not constant, and neither are those around it.
+// The binder also drops the offsets of the columns in a window function's arguments, but keeps those of their wrappers.
 
 const unfolded = "CASE WHEN $1::BOOLEAN THEN NULL END" // with the expression after ELSE
 
@@ -15,9 +16,18 @@ func isUnfolded(n node) bool {
 	return n.text(keyType) == "CASE_EXPR" && n.item(keyCaseChecks, 0).child("when_expr").has("VALUE_PARAMETER")
 }
 
-// unfold wraps the foldedLeaves of a statement.
-func (r *run) unfold(probe node, matters func(node) bool) error {
-	for _, leaf := range foldedLeaves(probe, matters) {
+// removeWrapper replaces such a wrapper in a plan by its expression. A column takes the wrapper's offset.
+func removeWrapper(n node) {
+	inner := n.child(keyElseExpr)
+	if inner.text(keyExpressionClass) == "BOUND_COLUMN_REF" {
+		inner[keyQueryLocation], inner[keyLocationLength] = n[keyQueryLocation], n[keyLocationLength]
+	}
+	n.replaceWith(inner)
+}
+
+// unfold wraps some expressions of a statement.
+func (r *run) unfold(leaves []node) error {
+	for _, leaf := range leaves {
 		wrapped, err := r.renderer.parseExpression(unfolded)
 		if err != nil {
 			return err
@@ -25,9 +35,55 @@ func (r *run) unfold(probe node, matters func(node) bool) error {
 		inner := maps.Clone(leaf) // its parts may be leaves too
 		inner[keyAlias] = ""
 		wrapped[keyElseExpr] = map[string]any(inner)
+		wrapped[position] = leaf.text(position)
 		leaf.replaceWith(wrapped)
 	}
 	return nil
+}
+
+// windowLeaves returns the parts of the arguments of window functions that a plan has as columns: columns, aggregates
+// and keys of GROUP BY.
+func windowLeaves(parsed node) (leaves []node) {
+	var visit func(n node, keys map[string]bool, isArgument bool)
+	visit = func(n node, keys map[string]bool, isArgument bool) {
+		switch class := n.text(keyClass); {
+		case n.text(keyType) == typeSelect:
+			keys, isArgument = groupKeys(n), false
+		case class == "WINDOW":
+			for _, argument := range nodes(n.list(keyChildren)) {
+				visit(argument, keys, true)
+			}
+			return
+		case !isArgument:
+		case class == "LAMBDA", class == "STAR", class == "CONSTANT":
+			return
+		case class == typeColumn, isAggregateCall(n), len(keys) > 0 && keys[spelling(n)]:
+			leaves = append(leaves, n)
+			return
+		}
+		n.each(func(part node) { visit(part, keys, isArgument) })
+	}
+	visit(parsed, nil, false)
+	return leaves
+}
+
+// groupKeys returns the spellings of the expressions by which a SELECT groups.
+func groupKeys(query node) map[string]bool {
+	keys := map[string]bool{}
+	groups := nodes(query.list(keyGroupExpressions))
+	if len(groups) == 0 {
+		return keys
+	}
+	grouped := slices.Collect(maps.Values(groupedItems(query)))
+	for _, item := range nodes(query.list(keySelectList)) {
+		if slices.Contains(grouped, item.number(keyQueryLocation)) {
+			groups = append(groups, item)
+		}
+	}
+	for _, group := range groups {
+		keys[spelling(group)] = true
+	}
+	return keys
 }
 
 // foldedLeaves returns the innermost operations of the constant expressions that would be folded with a part that
