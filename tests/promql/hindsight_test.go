@@ -38,7 +38,8 @@ func scoreIncidents(t *testing.T, count uint64, draw func(uint64, runKind) *inci
 		count = 4
 	}
 	first := testseed.Get(t)
-	buffered, mixed = &score{t: t, isSample: first != 1}, &score{t: t, isSample: first != 1}
+	isSample := first != testseed.Fixed
+	buffered, mixed = &score{t: t, isSample: isSample}, &score{t: t, isSample: isSample}
 	for n, end := first, first+testseed.Cases(t, count); n < end; n++ {
 		var runs traces
 		for kind := range runs {

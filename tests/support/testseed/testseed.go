@@ -10,6 +10,9 @@ import (
 	"testing"
 )
 
+// Fixed is the seed of make test and .ci/run, which tests/go-test.sh sets.
+const Fixed = 1
+
 // freshMax keeps fresh seeds short, and exact in JavaScript.
 const freshMax = 1_000_000_000
 
