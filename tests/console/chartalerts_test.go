@@ -252,6 +252,7 @@ func (u *user) alertOn(chart chartAlert, name string) {
 	u.await("document.querySelector('.result:not(.loading) .result-head') !== null")
 	u.click("Alert on this")
 	u.write(".rule-form [name=name]", name)
+	u.await("document.querySelector('.rule-form [type=submit]').getBoundingClientRect().bottom <= innerHeight")
 	operator, threshold, _ := strings.Cut(chart.condition, " ")
 	u.await(fmt.Sprintf("(document.querySelector('[name=operator]').value = %q, true)", operator))
 	u.write("[name=threshold]", threshold)

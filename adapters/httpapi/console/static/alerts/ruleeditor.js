@@ -95,9 +95,9 @@ class Editor {
       state === this.fresh ? "" : el("div", { class: "row apart" }, el("p", { class: "note" }, "Not saved yet."),
         quiet("Discard my changes", () => this.discard())),
       ...this.definition.root, this.place.root,
-      el("div", { class: "row needs-admin" }, this.button, quiet("Cancel", () => this.leave("")),
-        stored && quiet("Delete", () => this.confirmDelete())),
-      this.warning, this.problem, this.inherited);
+      el("div", { class: "row wrap rule-actions needs-admin" }, this.button, quiet("Cancel", () => this.leave("")),
+        stored && quiet("Delete", () => this.confirmDelete()), this.warning),
+      this.problem, this.inherited);
     return this.showPreview(true);
   }
 
