@@ -29,6 +29,7 @@ const (
 var costlyURL = formatPath + "?query=" + url.QueryEscape(costlyQuery)
 
 func newGatedRig(t *testing.T) (*rig, *admit.Gate) {
+	t.Helper()
 	gate := admit.NewGate(admit.Limits{Lane: laneBytes, Parked: laneBytes, Read: 384 << 20})
 	return newRig(t, func(c *Config) { c.Gate = gate }), gate
 }

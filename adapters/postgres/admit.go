@@ -21,7 +21,7 @@ func (c *session) handleAdmitted(ctx context.Context, message pgproto3.FrontendM
 	_, c.ticket = c.server.config.Gate.Open(waiting, admit.Options{WaitMax: c.timeout()})
 	defer c.endParsing()
 	c.ticket.Keep(int64(bytes))
-	err := c.ticket.Add(weight.OfText(bytes))
+	err := c.ticket.Add(weight.OfText(bytes)) //nolint:contextcheck // the ticket has the context
 	if err == nil {
 		return c.handle(ctx, message)
 	}

@@ -29,6 +29,7 @@ type read struct {
 
 // begin returns once the read is admitted, is rejected or waits.
 func begin(t *testing.T, g *Gate, kept, weight int64) *read {
+	t.Helper()
 	r := &read{result: make(chan error, 1)}
 	_, r.Ticket = g.Open(t.Context(), Options{WaitMax: waitMax, Interrupt: func() { r.interrupted.Store(true) }})
 	r.Keep(kept)

@@ -113,10 +113,10 @@ func (t *Ticket) wait() error {
 		ctx, cancel = context.WithTimeout(ctx, t.waitMax-t.waited)
 		defer cancel()
 	}
-	began := time.Now()
+	elapsed := stopwatch()
 	select {
 	case <-t.admitted:
-		t.waited += time.Since(began)
+		t.waited += elapsed()
 		return nil
 	case <-ctx.Done():
 	}
@@ -174,11 +174,11 @@ func (t *Ticket) AwaitClient() (done func()) {
 	if t == nil || !t.isCounted {
 		return func() {}
 	}
-	began := time.Now()
+	elapsed := stopwatch()
 	timer := time.AfterFunc(SlowAfter-t.clientWaited, t.markSlow)
 	return func() {
 		timer.Stop()
-		t.clientWaited += time.Since(began)
+		t.clientWaited += elapsed()
 	}
 }
 
@@ -213,4 +213,12 @@ func (t *Ticket) Close() {
 	g.remove(t)
 	t.isCounted = false
 	g.advance()
+}
+
+// stopwatch returns a function that reports the time since now.
+//
+//nolint:forbidigo // The durations shorten the runtime's timers, so they must come from the same clock.
+func stopwatch() (elapsed func() time.Duration) {
+	began := time.Now()
+	return func() time.Duration { return time.Since(began) }
 }

@@ -86,7 +86,7 @@ func (c *session) copyResult(to io.Writer, from io.Reader) error {
 // serve sends the series of a response, and returns the rest of it.
 func (c *session) serve(ctx context.Context, r *wire.Request) (response wire.Trailer, err error) {
 	weight := weighRequest(r)
-	if err := c.ticket.Add(weight); err != nil {
+	if err := c.ticket.Add(weight); err != nil { //nolint:contextcheck // the ticket has the context
 		return response, err
 	}
 	defer c.ticket.Subtract(weight)
@@ -165,7 +165,7 @@ func (c *session) newest(ctx context.Context, n *wire.Newest) (response wire.Tra
 
 func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err error) {
 	if _, isOpen := c.scans[page.Scan]; !isOpen {
-		if err := c.startScan(page); err != nil {
+		if err := c.startScan(page); err != nil { //nolint:contextcheck // its ticket has the context
 			return false, err
 		}
 	}

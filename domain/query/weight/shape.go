@@ -48,7 +48,7 @@ func shapeOf(pattern string) shape {
 		c := s.rest[0]
 		s.rest = s.rest[1:]
 		if c != '\\' && c != '|' && (c >= utf8.RuneSelf || !isOperator[c]) {
-			s.atom(1)
+			s.atom()
 			continue
 		}
 		switch c {
@@ -68,16 +68,16 @@ func shapeOf(pattern string) shape {
 			s.states++
 			s.last++
 		default:
-			s.atom(1)
+			s.atom()
 		}
 		s.operators++
 	}
 	return s.shape
 }
 
-func (s *scanner) atom(states int64) {
-	s.states += states
-	s.last = states
+func (s *scanner) atom() {
+	s.states++
+	s.last = 1
 }
 
 // escape scans what follows a backslash outside a class.
@@ -97,7 +97,7 @@ func (s *scanner) escape() {
 	case 'a' <= c|0x20 && c|0x20 <= 'z':
 		s.operators++
 	}
-	s.atom(1)
+	s.atom()
 }
 
 // skipEscaped skips an escape after its backslash, and returns its first byte.
@@ -147,7 +147,7 @@ func (s *scanner) class() {
 	s.rest = strings.TrimPrefix(s.rest, "]")
 	s.unicodeClasses += unicodeClasses
 	s.widestClass = max(s.widestClass, ranges+min(unicodeClasses*unicodeRanges, unicodeRangesMax))
-	s.atom(1)
+	s.atom()
 }
 
 // skipCharacter skips a character or an escape in a class. It returns the first byte of an escape, or else 0.
@@ -200,7 +200,7 @@ func (s *scanner) repeat() {
 	after := strings.TrimLeft(s.rest, "0123456789,")
 	counts := s.rest[:len(s.rest)-len(after)]
 	if counts == "" || !strings.HasPrefix(after, "}") {
-		s.atom(1)
+		s.atom()
 		return
 	}
 	s.rest = after[1:]
