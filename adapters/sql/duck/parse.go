@@ -151,7 +151,11 @@ func eachIn(value any, visit func(node)) {
 	}
 }
 
-var errMultipleStatements = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
+var (
+	errMultipleStatements = fault.New(fault.Invalid, CodeInvalid, "there are several statements; send one at a time")
+	errBitLiteral         = fault.New(fault.Invalid, CodeInvalid,
+		"a literal such as b'01' is not supported; write '01'::BIT")
+)
 
 // decodeTree decodes the JSON of a statement or a plan.
 func decodeTree(serialized string) (node, error) {
@@ -170,6 +174,9 @@ func (i *instance) parse(text string) (node, error) {
 	serialized, err := i.parser.serialize.call(text)
 	if err != nil {
 		return nil, err
+	}
+	if serialized == "" { // The tree has the raw bytes of b'01', and DuckDB writes no JSON that is not UTF-8.
+		return nil, errBitLiteral
 	}
 	parsed, err := decodeTree(serialized)
 	if err != nil {

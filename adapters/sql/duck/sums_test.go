@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
@@ -128,5 +129,18 @@ func TestOverflowingLiteralIsNamed(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "too large") {
 			t.Errorf("%s: %v, want an error that names the cause", text, err)
 		}
+	}
+}
+
+func TestBitLiteralIsRejectedWithItsRemedy(t *testing.T) {
+	for _, text := range []string{"SELECT b'01'", "SELECT B''", "FROM mem WHERE [b'11111111'] IS NULL"} {
+		_, err := run(t, newSource(), text, statement.JSON)
+		if err == nil || fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), "write '01'::BIT") {
+			t.Errorf("%s: %v, want an error that names the remedy", text, err)
+		}
+	}
+	got, err := run(t, newSource(), "SELECT '01'::BIT AS bits", statement.JSON)
+	if err != nil || !strings.Contains(got, `{"bits":"01"}`) {
+		t.Errorf("the remedy returns %s, %v", got, err)
 	}
 }
