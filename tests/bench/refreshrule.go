@@ -18,6 +18,8 @@ const (
 	// ruleHours is long enough to include the full evaluations that recur, besides the first ones.
 	ruleHours         = 4
 	evaluationsAnHour = 60
+	// ruleLag keeps the evaluations behind the newest samples. After an outage, a group waits for samples that are due.
+	ruleLag = 5 * time.Minute
 )
 
 // evaluateRule measures a recording rule of an SLO, which is evaluated each minute. To save time, the nodes get an
@@ -27,7 +29,9 @@ func (t *refreshTrial) evaluateRule(ctx context.Context) error {
 		if err := errors.Join(t.flushNodes(ctx), t.advance(ctx, time.Hour)); err != nil {
 			return err
 		}
-		r := ruleHour{name: fmt.Sprint("slo", hour), end: t.incoming.End(), due: time.Now().Truncate(time.Second)}
+		r := ruleHour{
+			name: fmt.Sprint("slo", hour), end: t.incoming.End().Add(-ruleLag), due: time.Now().Truncate(time.Second),
+		}
 		var first month.Result
 		for i, s := range t.systems {
 			if s.peer { // It has no rules. One of the dashboards has a similar query.
@@ -50,7 +54,7 @@ func (t *refreshTrial) evaluateRule(ctx context.Context) error {
 // ruleHour is an hour of evaluations.
 type ruleHour struct {
 	name string    // of the file, the group and the recorded metric
-	end  time.Time // of the samples
+	end  time.Time // of the samples that it reads
 	due  time.Time // when the evaluation at end is due, by the group's query_offset
 }
 
