@@ -31,6 +31,8 @@ type History interface {
 	SamplesAt(ctx context.Context, selector string, at time.Time) (prom.Vector, error)
 	// SeriesIn returns the series of a selector that have a sample after one time and up to another.
 	SeriesIn(ctx context.Context, selector string, after, until time.Time) ([]labels.Labels, error)
+	// Absent returns those of some series that are stale at a time, or have no sample within lookback before it.
+	Absent(ctx context.Context, series []labels.Labels, at time.Time, lookback time.Duration) ([]labels.Labels, error)
 }
 
 // Scrape is a stored scrape.
@@ -115,6 +117,21 @@ func (h storedHistory) SeriesIn(ctx context.Context, selector string, after, unt
 		found = append(found, s.Metric)
 	})
 	return found, err
+}
+
+// Absent reads only the metrics of the series.
+func (h storedHistory) Absent(
+	ctx context.Context, series []labels.Labels, at time.Time, lookback time.Duration,
+) ([]labels.Labels, error) {
+	absent := seriesSet{}
+	for _, ls := range series {
+		absent[ls.Hash()] = ls
+	}
+	q := promql.Query{Text: selectorOf(absent, model.MetricNameLabel), Start: at, End: at, Lookback: lookback}
+	if err := h.each(ctx, q, func(s prom.Sample) { delete(absent, s.Metric.Hash()) }); err != nil {
+		return nil, err
+	}
+	return slices.Collect(maps.Values(absent)), nil
 }
 
 func (h storedHistory) each(ctx context.Context, q promql.Query, use func(prom.Sample)) error {

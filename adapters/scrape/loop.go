@@ -159,8 +159,10 @@ func (l *loop) scrape(ctx, store context.Context) {
 	writes := &progress.Meter{}
 	defer l.steps.Follow(writes)() // A large response is partly stored while it is read.
 	at, appender := l.stamp(writes.Track(store), due, start)
-	to, c, size, err := l.read(appender, at, contentType, err)
+	failed := err
+	to, c, size, err := l.read(appender, at, contentType, failed)
 	took := time.Since(began)
+	l.markFormer(ctx, to, at, markerOptions(failed, err))
 	all, health := pendingScrape{loop: l, samples: to, writes: writes}, to
 	if err == nil {
 		all.count = c.kept - c.rejected
@@ -269,13 +271,8 @@ func (l *loop) read(
 			size = -1
 		}
 	}
-	// Samples that were rolled back must not count as those of another target.
-	options := storage.AOptions{RejectOutOfOrder: err == nil || failed != nil}
 	for _, k := range l.cache.finish(err == nil && size > 0) {
-		markStale(to, k.labels, at, options)
-	}
-	for _, ls := range l.takeFormer() {
-		markStale(to, ls, at, options)
+		markStale(to, k.labels, at, markerOptions(failed, err))
 	}
 	if err != nil {
 		a.sampleBytes = 0
@@ -284,17 +281,30 @@ func (l *loop) read(
 	return to, a.counts, size, err
 }
 
-// takeFormer returns the series of earlier settings that the current scrape lacks.
-func (l *loop) takeFormer() seriesSet {
+// markerOptions returns the options of a scrape's stale markers, given the errors of its request and of the whole
+// scrape. Samples that were rolled back must not count as those of another target.
+func markerOptions(requestErr, scrapeErr error) storage.AOptions {
+	return storage.AOptions{RejectOutOfOrder: scrapeErr == nil || requestErr != nil}
+}
+
+// markFormer appends stale markers for the series of earlier settings that the scrape at a time lacks.
+func (l *loop) markFormer(ctx context.Context, to storage.AppenderV2, at int64, options storage.AOptions) {
 	gone := l.former
 	if gone == nil {
-		return nil
+		return
 	}
 	l.former = nil
 	for hash := range l.stored() {
 		delete(gone, hash)
 	}
-	return gone
+	ctx, cancel := context.WithTimeout(ctx, l.interval/2)
+	defer cancel()
+	l.steps.Await(l.interval / 2)
+	l.s.dropAbsent(ctx, gone, time.UnixMilli(at), l.lookback())
+	l.steps.Advance()
+	for _, ls := range gone {
+		markStale(to, ls, at, options)
+	}
 }
 
 // stored returns all series that the target last stored and that need a stale marker if they end.

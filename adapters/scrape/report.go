@@ -33,6 +33,16 @@ const (
 	reportKept   = "scrape_samples_post_metric_relabeling"
 )
 
+// isReport reports whether a series is one of reports.
+func isReport(ls labels.Labels) bool {
+	for _, r := range reports {
+		if r.name == ls.Get(model.MetricNameLabel) {
+			return true
+		}
+	}
+	return false
+}
+
 // report holds the report series of one target.
 type report struct {
 	series []cacheEntry

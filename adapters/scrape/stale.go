@@ -81,6 +81,8 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 	for _, ls := range continued {
 		delete(all, ls.Hash())
 	}
+	last := slices.MaxFunc(batch, func(a, b *ending) int { return a.markAt.Compare(b.markAt) })
+	s.dropAbsent(ctx, all, last.markAt, lookbackOf(batch))
 	for _, ofHealth := range []bool{false, true} {
 		to := s.c.Storage.Appender(ctx, target.Slot{})
 		for _, e := range batch {
@@ -126,6 +128,23 @@ func (s *Scraper) findContinued(ctx context.Context, series seriesSet, after tim
 		continued = append(continued, found...)
 	}
 	return continued, nil
+}
+
+// dropAbsent removes the series that the store lacks at a time, because a marker would create a series that was deleted
+// or rejected at a limit. The reports stay, since their markers also end the target in the scrape log. So does
+// everything if the query fails.
+func (s *Scraper) dropAbsent(ctx context.Context, series seriesSet, at time.Time, lookback time.Duration) {
+	exposed := slices.DeleteFunc(slices.Collect(maps.Values(series)), isReport)
+	if len(exposed) == 0 {
+		return
+	}
+	_ = s.contain("absent series", func() error {
+		absent, err := s.c.History.Absent(ctx, exposed, at, lookback)
+		for _, ls := range absent {
+			delete(series, ls.Hash())
+		}
+		return err
+	})
 }
 
 // markStale appends a stale marker for a series that the scrape at a time lacks. Another target may write it now, even

@@ -48,6 +48,10 @@ func (h history) SeriesIn(context.Context, string, time.Time, time.Time) ([]labe
 	return h.continued, h.err
 }
 
+func (h history) Absent(context.Context, []labels.Labels, time.Time, time.Duration) ([]labels.Labels, error) {
+	return nil, h.err
+}
+
 func (h history) SamplesAt(context.Context, string, time.Time) (promql.Vector, error) {
 	return h.samples, h.err
 }

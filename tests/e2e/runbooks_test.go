@@ -258,6 +258,8 @@ func dropSeries(p *production) {
 	p.write(p.t, "prometheus.yml", job+rule)
 	p.run("for host in $hosts; do put_files $host prometheus.yml; done")
 	p.await("raftmetrics promql 'scrape_samples_post_metric_relabeling{job=\"app\"}'", " app 1")
+	// With this short interval, markers are often in flight. TestStaleMarkersBringNoDeletedSeriesBack deletes earlier.
+	p.await(`raftmetrics promql 'count(logins{user!=""}) or vector(0)'`, "VALUE 0")
 	p.followText(substitute(p.t, deletion, "localhost:8080", p.url(1)))
 	p.await("raftmetrics promql 'sum(logins)'", "VALUE 7")
 }
