@@ -15,7 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
-// alertingFiles relabel alerts, so that the two APIs show different labels. No receiver has an integration.
+// alertingFiles relabel alerts, so that the two APIs show different labels. They all go to the receiver without an
+// integration; if every route did, the page would say so only once.
 var alertingFiles = map[string]string{
 	"PROMETHEUS_CONFIG": `
 global: {external_labels: {region: eu}}
@@ -25,8 +26,8 @@ alerting:
   - {source_labels: [host], target_label: machine}
   - {regex: host, action: labeldrop}`,
 	"ALERTMANAGER_CONFIG": `
-route: {receiver: void}
-receivers: [{name: void}]
+route: {receiver: void, routes: [{matchers: [team=none], receiver: unused}]}
+receivers: [{name: void}, {name: unused, webhook_configs: [{url: "http://127.0.0.1:1"}]}]
 inhibit_rules: [{source_matchers: [alertname=Hot], target_matchers: [alertname=Warm], equal: [machine]}]`,
 	"TOKENS_FILE": "me admin " + node.Token +
 		"\nviewer read viewer-token-0123456789\nshop read{room=\"b\"} shop-token-0123456789abc\n",

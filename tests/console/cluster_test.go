@@ -60,7 +60,8 @@ func TestClusterPageShowsFailover(t *testing.T) {
 	u.see("the remaining nodes cannot replace them")
 	u.await("document.querySelector('#health.poor')?.textContent.includes('degraded')")
 	u.visit("#/targets")
-	u.see(dead.Name + " is down; reads, writes, scrapes and alerts continue")
+	u.await("document.querySelector('#outage').textContent.includes('reads, writes, scrapes and alerts continue')")
+	u.wantText("document.querySelector('#outage strong').textContent", dead.Name+" is down")
 	u.await("!document.body.innerText.includes('missing')")
 	u.visit("#/cluster")
 	if err := dead.Restart(t.Context()); err != nil {

@@ -64,7 +64,8 @@ func TestGreenNeedsARuleAndAReceiver(t *testing.T) {
 				u.callAPI("PUT", "/rules/a", "{groups: [{name: a, interval: 1s, rules: ["+rule+"]}]}")
 				for _, page := range []string{"#/alerts", "#/"} {
 					u.visit(page)
-					u.await("document.querySelector('main .state." + kind + "')?.textContent.includes('" + text + "')")
+					u.await("document.querySelector('main :not(.cluster-line) > .state." + kind + "')" +
+						"?.textContent.includes('" + text + "')")
 				}
 			}
 			check("{record: copy, expr: heat}", "poor", "No alerting rules")
