@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -196,9 +197,25 @@ func (i *instance) parse(text string) (node, error) {
 	case 0:
 		return nil, fault.New(fault.Invalid, CodeInvalid, "there is no statement; send a SELECT")
 	case 1:
-		return parsed, cmp.Or(readTree(text, parsed), i.describeInsteadOfShow(parsed))
+		return parsed, cmp.Or(checkEscapes(text), readTree(text, parsed), i.describeInsteadOfShow(parsed))
 	}
 	return nil, errMultipleStatements
+}
+
+var unicodeEscape = regexp.MustCompile(`^[Ee]'(?s:[^\\]|\\.)*\\[Uu]`)
+
+// checkEscapes rejects a string such as E'\u00fc', from which DuckDB would only drop the backslash.
+func checkEscapes(text string) error {
+	if !strings.Contains(text, `\`) {
+		return nil
+	}
+	for token := range pgsql.Tokens(text) {
+		if unicodeEscape.MatchString(token.Text) {
+			const message = `the escapes \u and \U are not supported; write the character itself, or \\ for a backslash`
+			return at(fault.New(fault.Invalid, CodeInvalid, message), characterAt(text, strconv.Itoa(token.Start)))
+		}
+	}
+	return nil
 }
 
 var pivotKeyword = regexp.MustCompile(`(?i)\bPIVOT(_WIDER)?\b`)

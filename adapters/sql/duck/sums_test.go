@@ -144,3 +144,24 @@ func TestBitLiteralIsRejectedWithItsRemedy(t *testing.T) {
 		t.Errorf("the remedy returns %s, %v", got, err)
 	}
 }
+
+func TestUnicodeEscapeIsRejectedWithItsRemedy(t *testing.T) {
+	for _, literal := range []string{`E'Z\u00fcrich'`, `e'\U0001F600'`, `E'C:\users'`, `E'\\\u00fc'`, `E'it''s\n\u00fc'`} {
+		_, err := run(t, newSource(), "SELECT "+literal, statement.JSON)
+		if err == nil || fault.KindOf(err) != fault.Invalid || !strings.Contains(err.Error(), "the character itself") {
+			t.Errorf("%s: %v, want an error that names the remedy", literal, err)
+		}
+	}
+	for literal, want := range map[string]string{
+		`E'Zürich'`:                 `Zürich`,
+		`E'C:\\users'`:              `C:\\users`,
+		`'C:\users'`:                `C:\\users`,
+		`E'a\t' || '\u'`:            `a\t\\u`,
+		`$$E'\u'$$ /* E'\u00fc' */`: `E'\\u'`,
+	} {
+		got, err := run(t, newSource(), "SELECT "+literal+" AS s", statement.JSON)
+		if err != nil || !strings.Contains(got, `{"s":"`+want+`"}`) {
+			t.Errorf("%s returns %s, %v, want %s", literal, got, err, want)
+		}
+	}
+}
