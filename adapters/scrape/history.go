@@ -22,6 +22,10 @@ import (
 // lookbackFloor is how far back a node looks for the last scrapes of targets with short intervals.
 const lookbackFloor = 5 * time.Minute
 
+// exposedAgeMax is how old a timestamp that a target exposes may be for its series to count as stored. By default,
+// Prometheus rejects older samples.
+const exposedAgeMax = time.Hour
+
 // History reads the stored results of earlier scrapes. Its methods may be called concurrently, and time out.
 type History interface {
 	// LastScrapes returns the last scrape by any node within lookback before a time, for each target whose up series is
@@ -43,6 +47,14 @@ type Scrape struct {
 
 // lookback returns how far back to look for the target's last scrape, allowing for a missed one.
 func (f *activeTarget) lookback() time.Duration { return max(lookbackFloor, 3*f.interval) }
+
+// sampleLookback returns how far back to look for the last samples of the series that get stale markers.
+func (f *activeTarget) sampleLookback() time.Duration {
+	if f.job.config.TrackTimestampsStaleness {
+		return f.lookback() + exposedAgeMax
+	}
+	return f.lookback()
+}
 
 func lookbackOf[T interface{ lookback() time.Duration }](targets []T) (longest time.Duration) {
 	for _, f := range targets {

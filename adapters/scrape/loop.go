@@ -300,7 +300,7 @@ func (l *loop) markFormer(ctx context.Context, to storage.AppenderV2, at int64, 
 	ctx, cancel := context.WithTimeout(ctx, l.interval/2)
 	defer cancel()
 	l.steps.Await(l.interval / 2)
-	l.s.dropAbsent(ctx, gone, time.UnixMilli(at), l.lookback())
+	l.s.dropAbsent(ctx, gone, time.UnixMilli(at), l.sampleLookback())
 	l.steps.Advance()
 	for _, ls := range gone {
 		markStale(to, ls, at, options)

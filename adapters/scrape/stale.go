@@ -82,7 +82,11 @@ func (s *Scraper) markEnded(ctx context.Context, batch []*ending) error {
 		delete(all, ls.Hash())
 	}
 	last := slices.MaxFunc(batch, func(a, b *ending) int { return a.markAt.Compare(b.markAt) })
-	s.dropAbsent(ctx, all, last.markAt, lookbackOf(batch))
+	var lookback time.Duration
+	for _, e := range batch {
+		lookback = max(lookback, e.sampleLookback())
+	}
+	s.dropAbsent(ctx, all, last.markAt, lookback)
 	for _, ofHealth := range []bool{false, true} {
 		to := s.c.Storage.Appender(ctx, target.Slot{})
 		for _, e := range batch {

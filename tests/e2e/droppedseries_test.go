@@ -70,3 +70,41 @@ func TestStaleMarkersBringNoDeletedSeriesBack(t *testing.T) {
 		})
 	}
 }
+
+// TestSeriesWithOldTimestampsGetStaleMarkers ends a series whose samples are ten minutes old, as those of an exporter
+// for a cloud's metrics are.
+func TestSeriesWithOldTimestampsGetStaleMarkers(t *testing.T) {
+	t.Parallel()
+	const job = "scrape_configs: [{job_name: app, scrape_interval: 1s, track_timestamps_staleness: true, " +
+		"fallback_scrape_protocol: PrometheusText0.0.4, static_configs: [{targets: [%q]}], %s}]"
+	for name, edit := range map[string]string{
+		"dropped":   "metric_relabel_configs: [{source_labels: [__name__], regex: late, action: drop}]",
+		"no target": "relabel_configs: [{action: drop}]",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				_, _ = fmt.Fprintf(w, "late 1 %d\n", time.Now().Add(-10*time.Minute).UnixMilli())
+			}))
+			t.Cleanup(target.Close)
+			file := filepath.Join(t.TempDir(), "prometheus.yml")
+			configure := func(settings string) {
+				t.Helper()
+				text := fmt.Sprintf(job, target.Listener.Addr(), settings)
+				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			configure("")
+			p := start(t, t.TempDir(), "PROMETHEUS_CONFIG="+file, "SHARDS=1", "QUERY_LOOKBACK=15m")
+			c := connect(t, p)
+			awaitResponse(t, c, "/api/v1/query?query=late", `"value"`)
+
+			configure(edit)
+			if err := p.Signal(syscall.SIGHUP); err != nil {
+				t.Fatal(err)
+			}
+			awaitResponse(t, c, "/api/v1/query?query=late", `"result":[]`)
+		})
+	}
+}
