@@ -9,9 +9,10 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
@@ -33,7 +34,12 @@ var (
 	logsFlag     = flag.String("logs", "", "a directory for the script and the nodes' logs of each finding")
 )
 
-const usualDuration = 150 * time.Second
+const (
+	usualDuration = 150 * time.Second
+	// scriptsAtOnce bounds the load of the machine. Beside many more clusters, a SQL sandbox, which has a lower priority
+	// than the nodes, gets too little CPU time to start.
+	scriptsAtOnce = 4
+)
 
 func TestMain(m *testing.M) {
 	if tier.SlowSuite() {
@@ -63,11 +69,15 @@ func TestScripts(t *testing.T) {
 	}
 	total := newTally(*durationFlag)
 	defer func() { t.Log(total) }()
-	var clusters sync.WaitGroup
-	defer clusters.Wait()
+	var clusters errgroup.Group
+	clusters.SetLimit(scriptsAtOnce)
 	for _, file := range files {
-		clusters.Go(func() { t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) }) })
+		clusters.Go(func() error {
+			t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) })
+			return nil
+		})
 	}
+	must(t, clusters.Wait())
 }
 
 func runSeed(t *testing.T, seed uint64, total *tally) {
