@@ -131,16 +131,18 @@ func (c *customers) start(t *testing.T) (stop func()) {
 	return stop
 }
 
-// await waits until so many more operations are acknowledged.
+// await waits until so many more operations are acknowledged. Each has its own deadline, since several may be flushes.
 func (c *customers) await(t *testing.T, operations int) {
 	t.Helper()
-	goal := c.done.Load() + int64(operations)
-	must(t, fleet.Await(t.Context(), healMax, func(context.Context) error {
-		if missing := goal - c.done.Load(); missing > 0 {
-			return fmt.Errorf("%d operations are not acknowledged", missing)
-		}
-		return nil
-	}))
+	before := c.done.Load()
+	for i := range int64(operations) {
+		must(t, fleet.Await(t.Context(), healMax, func(context.Context) error {
+			if c.done.Load() <= before+i {
+				return fmt.Errorf("operation %d of %d is not acknowledged", i+1, operations)
+			}
+			return nil
+		}))
+	}
 }
 
 func (c *customers) next() *operation {
