@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
@@ -69,15 +67,9 @@ func TestScripts(t *testing.T) {
 	}
 	total := newTally(*durationFlag)
 	defer func() { t.Log(total) }()
-	var clusters errgroup.Group
-	clusters.SetLimit(scriptsAtOnce)
-	for _, file := range files {
-		clusters.Go(func() error {
-			t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) })
-			return nil
-		})
-	}
-	must(t, clusters.Wait())
+	testseed.SideBySide(files, scriptsAtOnce, func(file string) {
+		t.Run(filepath.Base(file), func(t *testing.T) { replay(t, file, total) })
+	})
 }
 
 func runSeed(t *testing.T, seed uint64, total *tally) {

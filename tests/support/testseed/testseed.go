@@ -62,18 +62,19 @@ func Range(tb testing.TB, usual int) []uint64 {
 	return seeds
 }
 
-// SideBySide calls run for each seed in order, with so many calls at a time, and returns after the last.
-func SideBySide(seeds []uint64, atOnce int, run func(seed uint64)) {
-	queue := make(chan uint64, len(seeds))
-	for _, seed := range seeds {
-		queue <- seed
+// SideBySide calls run for each case, such as a seed, in order, with so many calls at a time.
+// It returns after the last.
+func SideBySide[Case any](cases []Case, atOnce int, run func(Case)) {
+	queue := make(chan Case, len(cases))
+	for _, c := range cases {
+		queue <- c
 	}
 	close(queue)
 	var runners sync.WaitGroup
 	for range atOnce {
 		runners.Go(func() {
-			for seed := range queue {
-				run(seed)
+			for c := range queue {
+				run(c)
 			}
 		})
 	}
