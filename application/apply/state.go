@@ -145,33 +145,9 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	if data[0] < 1 || data[0] > outboxVersion {
 		return nil, errState.WithCause(fmt.Errorf("version %d, want up to %d", data[0], outboxVersion))
 	}
-	r := stateReader{version: data[0], Reader: decbuf.Reader{Rest: data[1:]}, now: l.now, pages: state.Pages}
-	l.sessionLast, l.numberLast = r.Uvarint(), r.Uvarint()
-	if r.version > 1 {
-		l.pageLast = r.Uvarint()
-	}
-	for range r.count() {
-		id := r.Uvarint()
-		addOnce(&r, &l.unused, id, struct{}{}, r.touched())
-	}
-	for range r.count() {
-		id, touched := r.Uvarint(), r.touched()
-		addOnce(&r, &l.sessions, id, r.window(), touched)
-	}
-	for range r.count() {
-		var id command.KeyID
-		r.bytes(id[:])
-		touched, k := r.key()
-		addOnce(&r, &l.keys.recent, id, k, touched)
-	}
-	if r.version == 1 {
-		r.identitiesOfVersion1(l)
-	} else if err := l.decodePages(ctx, &r); err != nil {
+	r := &stateReader{version: data[0], Reader: decbuf.Reader{Rest: data[1:]}, now: l.now, pages: state.Pages}
+	if err := l.decodeUpToOutbox(ctx, r); err != nil {
 		return nil, err
-	}
-	for range r.count() {
-		home := r.home()
-		l.forgotten[home] = r.Uvarint()
 	}
 	if r.version == outboxVersion {
 		l.outbox = outbox.ReadState(&r.Reader)
@@ -185,12 +161,64 @@ func decodeLedger(ctx context.Context, state outbound.AppliedState, limits Limit
 	return l, nil
 }
 
+// MachineOfNewCluster returns state.Machine without the outbox, whose records and destinations belong to the former
+// cluster. It does not need state.Pages.
+func MachineOfNewCluster(ctx context.Context, state outbound.AppliedState) ([]byte, error) {
+	data := state.Machine
+	if len(data) == 0 || data[0] != outboxVersion {
+		return data, nil
+	}
+	r := &stateReader{version: data[0], Reader: decbuf.Reader{Rest: data[1:]}, now: state.LogTime, skipsPages: true}
+	if err := newLedger(Limits{}, pageStore{}).decodeUpToOutbox(ctx, r); err != nil {
+		return nil, err
+	}
+	if r.Err() != nil {
+		return nil, errState.WithCause(r.Err())
+	}
+	return append([]byte{stateVersion}, data[1:len(data)-len(r.Rest)]...), nil
+}
+
+// decodeUpToOutbox reads what is between the version and the outbox. The caller checks r.Err.
+func (l *ledger) decodeUpToOutbox(ctx context.Context, r *stateReader) error {
+	l.sessionLast, l.numberLast = r.Uvarint(), r.Uvarint()
+	if r.version > 1 {
+		l.pageLast = r.Uvarint()
+	}
+	for range r.count() {
+		id := r.Uvarint()
+		addOnce(r, &l.unused, id, struct{}{}, r.touched())
+	}
+	for range r.count() {
+		id, touched := r.Uvarint(), r.touched()
+		addOnce(r, &l.sessions, id, r.window(), touched)
+	}
+	for range r.count() {
+		var id command.KeyID
+		r.bytes(id[:])
+		touched, k := r.key()
+		addOnce(r, &l.keys.recent, id, k, touched)
+	}
+	if r.version == 1 {
+		r.identitiesOfVersion1(l)
+	} else if err := l.decodePages(ctx, r); err != nil {
+		return err
+	}
+	for range r.count() {
+		home := r.home()
+		l.forgotten[home] = r.Uvarint()
+	}
+	return nil
+}
+
 // decodePages reads the pages of keys and the spans of identities.
 func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 	for range r.count() {
 		p := r.page(r.Uvarint())
 		if r.Err() != nil {
 			return errState.WithCause(r.Err())
+		}
+		if r.skipsPages {
+			continue
 		}
 		data, err := l.pages.data(ctx, &p)
 		if err == nil {
@@ -207,6 +235,9 @@ func (l *ledger) decodePages(ctx context.Context, r *stateReader) error {
 			x.page = r.page(number)
 			if r.Err() != nil {
 				return errState.WithCause(r.Err())
+			}
+			if r.skipsPages {
+				continue
 			}
 			data, err := l.pages.data(ctx, &x.page)
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -220,6 +221,28 @@ func TestAnyHistoryAppliesOnce(t *testing.T) {
 				t.Fatalf("%s is stored twice", s)
 			}
 			seen[s] = true
+		}
+	})
+}
+
+// TestNewClusterKeepsAllButTheOutbox compares a shard that has a destination with one that has never had any.
+func TestNewClusterKeepsAllButTheOutbox(t *testing.T) {
+	property.Check(t, func(t *rapid.T) {
+		sender, plain := newRig(t, small), newRig(t, small)
+		sender.verdict(command.EncodeMoveCursor(outbox.Change{To: outbox.Cursor{Destination: 1}}), command.Applied)
+		for range rapid.IntRange(0, 80).Draw(t, "commands") {
+			sender.now += time.Duration(rapid.IntRange(0, 3).Draw(t, "elapsed"))
+			plain.now = sender.now
+			c := drawCommand(t, nil)
+			sender.apply(c)
+			plain.apply(c)
+		}
+		want := plain.state().Machine
+		for _, state := range []outbound.AppliedState{sender.state(), plain.state()} {
+			state.Pages = nil
+			if got, err := apply.MachineOfNewCluster(t.Context(), state); err != nil || !slices.Equal(got, want) {
+				t.Fatalf("the new cluster has %x, %v; want %x", got, err, want)
+			}
 		}
 	})
 }

@@ -21,6 +21,8 @@ type stateReader struct {
 	version byte
 	now     time.Duration
 	pages   []outbound.Page
+	// skipsPages says that pages are neither looked up nor read.
+	skipsPages bool
 }
 
 func (r *stateReader) fail(reason string) { r.Fail(errors.New(reason)) }
@@ -67,6 +69,9 @@ func (r *stateReader) key() (time.Duration, key) {
 // page reads what page.encode wrote behind the number, and looks up the data that came with the state.
 func (r *stateReader) page(number uint64) page {
 	p := page{entries: int(r.count32()), newest: r.touched(), sum: r.count32()}
+	if r.skipsPages {
+		return p
+	}
 	at, found := slices.BinarySearchFunc(r.pages, number, func(p outbound.Page, n uint64) int {
 		return cmp.Compare(p.Number, n)
 	})

@@ -78,7 +78,8 @@ func (s *Service) removeCursor(ctx context.Context, id shard.ID, cursor outbox.C
 	if !isKnown {
 		t = s.totalsLocked(outbound.DestinationSettings{Name: removedName})
 	}
-	// An unknown cursor without its records comes from a backup, and the former cluster has sent them.
+	// An unknown cursor without its records comes from a backup that an earlier release has restored, and the former
+	// cluster has sent them.
 	wasBehind := (isKnown && !isWhole) || (len(oldest) > 0 && r.page.LogTime-oldest[0].LogTime > usualWaitMax)
 	if wasBehind {
 		t.drop(loss, removedReason)

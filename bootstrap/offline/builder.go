@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
+	"github.com/raftmetrics/raftmetrics/application/apply"
 	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
@@ -191,8 +192,9 @@ func (b *nodeBuilder) adoptShards(ctx context.Context) error {
 	}
 	defer files.Close()
 	blueprint := b.state.Blueprint()
+	change := offline.ClusterChange{From: b.from, To: blueprint.ClusterID, Machine: apply.MachineOfNewCluster}
 	for _, id := range blueprint.Shards.All() {
-		if err := files.ChangeCluster(ctx, b.dir.Path(), id, b.from, blueprint.ClusterID); err != nil {
+		if err := files.ChangeCluster(ctx, b.dir.Path(), id, change); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -231,20 +232,58 @@ func TestRestoredNodeSendsFromItsStart(t *testing.T) {
 	before, after := writesink.Start(t), writesink.Start(t)
 	old := startSender(t, configFor("old.yml", before), sendingFeature)
 	awaitResult(before, time.Now().Add(time.Second))
-	backup, data := filepath.Join(folder, "backup.tar"), filepath.Join(folder, "data")
+	data := filepath.Join(folder, "data")
+	restoreCopy(t, old, data)
+	awaitResult(before, time.Now().Add(3*time.Second))
+	started := time.Now()
+	startSender(t, configFor("new.yml", after), sendingFeature, "DATA_DIR="+data)
+	if first := slices.Min(awaitResult(after, started)); first < started.UnixMilli() {
+		t.Errorf("the first result is from %d ms before the start", started.UnixMilli()-first)
+	}
+}
+
+// TestRestoredNodeQueuesNothingForTheFormerCluster gives the restored node no destination. Samples that it queued for
+// the destination in its backup would later be reported as lost.
+func TestRestoredNodeQueuesNothingForTheFormerCluster(t *testing.T) {
+	t.Parallel()
+	needReference(t)
+	folder := t.TempDir()
+	configFor := func(metric, sending string) string {
+		rules := fmt.Sprintf("groups: [{name: %[1]s, interval: 1s, rules: [{record: %[1]s, expr: vector(1)}]}]", metric)
+		writeFile(t, folder, metric+".rules", rules)
+		return writeFile(t, folder, metric+".yml", "rule_files: ["+metric+".rules]\n"+sending)
+	}
+	sink := writesink.Start(t)
+	old := startSender(t, configFor("before", "remote_write:\n- url: "+sink.URL+"\n"+sendingSettings), sendingFeature)
+	must(t, fleet.Await(t.Context(), *patienceFlag, func(context.Context) error {
+		if len(sink.Times(`{__name__="before"} 1`)) < 3 { // By then all shards have a cursor.
+			return fmt.Errorf("the destination has %v, want three results", sink.Facts())
+		}
+		return nil
+	}))
+	data := filepath.Join(folder, "data")
+	restoreCopy(t, old, data)
+	restored := startSender(t, configFor("after", ""), sendingFeature, "DATA_DIR="+data)
+	awaitText(t, restored, "/api/v1/query?query=count_over_time(after[1h])%3E3", `"value"`)
+	response, err := restored.Do(t.Context(), http.MethodGet, "/metrics", "")
+	must(t, err)
+	got := regexp.MustCompile(`(?m)^raftmetrics_remote_write_backlog_bytes.*`).FindString(response.Body)
+	if !strings.HasSuffix(got, " 0") {
+		t.Errorf("/metrics has %q, want no backlog", got)
+	}
+}
+
+// restoreCopy backs a node up, and restores the backup into a data directory.
+func restoreCopy(t *testing.T, of *node.Client, data string) {
+	t.Helper()
+	backup := filepath.Join(t.TempDir(), "backup.tar")
 	for _, args := range [][]string{
-		{"backup", "create", backup, "--server", old.URL()}, {"backup", "restore", backup, "--data-dir", data},
+		{"backup", "create", backup, "--server", of.URL()}, {"backup", "restore", backup, "--data-dir", data},
 	} {
 		p, err := node.Spawn(t.Context(), nodetest.Binary(), []string{"AUTH_TOKEN=" + node.Token}, args...)
 		must(t, err)
 		if code, err := p.Wait(); code != 0 || err != nil {
 			t.Fatalf("%v: exit code %d (%v)\n%s", args, code, err, p.Log())
 		}
-	}
-	awaitResult(before, time.Now().Add(3*time.Second))
-	started := time.Now()
-	startSender(t, configFor("new.yml", after), sendingFeature, "DATA_DIR="+data)
-	if first := slices.Min(awaitResult(after, started)); first < started.UnixMilli() {
-		t.Errorf("the first result is from %d ms before the start", started.UnixMilli()-first)
 	}
 }

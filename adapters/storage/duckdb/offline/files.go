@@ -189,8 +189,11 @@ func (f *Files) withoutLog(path string) (readable string, done func() error, err
 	return readable, func() error { return lockedfs.Remove(readable) }, err
 }
 
+// ClusterChange describes the move of shards to a new cluster.
+type ClusterChange = shardfile.ClusterChange
+
 // ChangeCluster reassigns a shard in a data directory to a new cluster.
-func (f *Files) ChangeCluster(ctx context.Context, directory string, id shard.ID, from, to string) error {
+func (f *Files) ChangeCluster(ctx context.Context, directory string, id shard.ID, change ClusterChange) error {
 	paths, err := Paths(directory, id)
 	if err != nil {
 		return err
@@ -199,7 +202,7 @@ func (f *Files) ChangeCluster(ctx context.Context, directory string, id shard.ID
 		err = f.with(ctx, path, "", func(catalog string) error {
 			// A merge of row groups could drop the bits of NaNs that an earlier release has stored.
 			return f.conn.WithMergesMax(ctx, 0, func() error {
-				return shardfile.ChangeCluster(ctx, f.conn, catalog, id, from, to)
+				return shardfile.ChangeCluster(ctx, f.conn, catalog, id, change)
 			})
 		})
 		if err != nil {

@@ -114,9 +114,12 @@ func TestAShardMovesToANewCluster(t *testing.T) {
 		t.Errorf("found %+v, %v", found, err)
 	}
 	must(t, offline.Place(to, 0, nil, bytes.NewReader(before)))
-	must(t, files.ChangeCluster(t.Context(), to, 0, "old", "new"))
+	kept := func(_ context.Context, state outbound.AppliedState) ([]byte, error) {
+		return append([]byte("kept of "), state.Machine...), nil
+	}
+	must(t, files.ChangeCluster(t.Context(), to, 0, offline.ClusterChange{From: "old", To: "new", Machine: kept}))
 	opened(t, to, "new", func(s *duckdb.Store, state outbound.AppliedState) {
-		if state.Index != 7 || state.Membership != nil || string(state.Machine) != "machine" {
+		if state.Index != 7 || state.Membership != nil || string(state.Machine) != "kept of machine" {
 			t.Errorf("state %+v, want that of the file without its replicas", state)
 		}
 		if got, err := content(t.Context(), s, 0); err != nil || !maps.Equal(got, want) {

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Format is the version of the tables in a shard's file.
@@ -199,10 +200,17 @@ func identity(
 	return format, cluster, id, err
 }
 
-// ChangeCluster makes the file of a shard of cluster from the first file of that shard in cluster to. It removes the
-// Raft configuration, whose replicas the new cluster does not have.
-func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shard.ID, from, to string) error {
-	format, err := CheckIdentity(ctx, c, database, from, id)
+// ClusterChange describes the move of shards to a new cluster.
+type ClusterChange struct {
+	From, To string // the IDs of the clusters
+	// Machine returns the part of the state machine's state that the new cluster keeps. Its argument has no pages.
+	Machine func(context.Context, outbound.AppliedState) ([]byte, error)
+}
+
+// ChangeCluster makes the file of a shard the first file of that shard in a new cluster. It removes the Raft
+// configuration, whose replicas the new cluster does not have.
+func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shard.ID, change ClusterChange) error {
+	format, err := CheckIdentity(ctx, c, database, change.From, id)
 	if err != nil {
 		return err
 	}
@@ -217,9 +225,12 @@ func ChangeCluster(ctx context.Context, c *engine.Conn, database string, id shar
 	if err != nil {
 		return err
 	}
+	if state.Machine, err = change.Machine(ctx, state.AppliedState); err != nil {
+		return err
+	}
 	state.Membership, state.Retention = nil, retention.OfNewCluster().Encode()
 	err = c.Transact(ctx, func() error {
-		if err := c.Query(ctx, "UPDATE "+database+".meta SET cluster = $1", []any{to}, nil); err != nil {
+		if err := c.Query(ctx, "UPDATE "+database+".meta SET cluster = $1", []any{change.To}, nil); err != nil {
 			return err
 		}
 		return writeState(ctx, c, database, state)
