@@ -153,9 +153,10 @@ func (i logImage) apply(w *multiraft.LogWrite) error {
 	return nil
 }
 
-// Load implements multiraft.Log.
+// Load implements multiraft.Log. Faults and checks call it at any moment, so like pebbleDisk it shows no write before
+// its sync.
 func (d *logDisk) Load(id multiraft.GroupID) (multiraft.LogState, error) {
-	return d.visible[id].state, nil
+	return d.durable[id].state, nil
 }
 
 // Entries implements multiraft.Log.

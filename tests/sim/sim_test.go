@@ -87,13 +87,13 @@ func pastSeeds(t *testing.T) []uint64 {
 	return seeds
 }
 
-// seedOfLostTailDuringWrite takes entries from one log while another has a write that is not synced yet.
-const seedOfLostTailDuringWrite = 849527632
+// seedsThatLookDuringAWrite look at a log while it has a write that is not synced yet, before or after a lost tail.
+var seedsThatLookDuringAWrite = []uint64{849527632, 727861264}
 
 // TestPebble runs a few seeds over the real log store instead of a model of one. Both must come to the
 // same, but for what recovery reads.
 func TestPebble(t *testing.T) {
-	for _, seed := range append(testseed.Range(t, shortened(20)), seedOfLostTailDuringWrite) {
+	for _, seed := range append(testseed.Range(t, shortened(20)), seedsThatLookDuringAWrite...) {
 		var disks []*pebbleDisk
 		result := runWith(t, seed, func() Result {
 			return runOn(seed, None, func(n *node) disk {
