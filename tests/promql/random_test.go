@@ -91,7 +91,9 @@ func TestNewestSamplesSuffice(t *testing.T) {
 	r.fill(t, s.AppenderV2(t.Context()))
 	all, newest, points := adapter.New(whole{s}, adapter.Options{DisablePushdown: true}), adapter.New(s,
 		adapter.Options{DisablePushdown: true}), 0
-	for range randomQueries {
+	// Where many series happen to end early, enough points take more queries.
+	const pointsMin, queriesMax = 3 * randomQueries, 10 * randomQueries
+	for i := 0; i < queriesMax && (i < randomQueries || points < pointsMin); i++ {
 		selector := r.one(`{__name__=~".+"}`, `{host="h3"}`, `{dc!=""}`, "level", "odd", "sizes",
 			`{__name__!="level"}`) + r.one("", "", " offset 7m", " offset -3m", " @ 14300")
 		text := r.one("", "count by (__name__) ", "group by (host) ", "topk(2, count by (__name__) ", "(timestamp", "-",
@@ -105,7 +107,7 @@ func TestNewestSamplesSuffice(t *testing.T) {
 			Text: text, Start: at, End: at, Lookback: time.Duration(r.IntN(3)) * 4 * time.Minute,
 		}, all, newest)
 	}
-	if points < 3*randomQueries {
+	if points < pointsMin {
 		t.Errorf("only %d points were compared", points)
 	}
 }
