@@ -107,11 +107,23 @@ func (m *monitored) configure(n *fleet.Node, overrides ...string) {
 // setRules adds a rule file over the API.
 func (m *monitored) setRules(text string) {
 	m.t.Helper()
-	response, err := m.Nodes[0].Client.Do(m.t.Context(), http.MethodPut, "/rules/test", text, "Content-Type",
-		"application/yaml")
-	if err != nil || response.Status != http.StatusCreated {
-		m.t.Fatalf("set the rules: %v, %v", response, err)
-	}
+	putRules(m.t, m.Nodes[0], "test", text)
+}
+
+// putRules stores a rule file. It sends the file again only while the node asks for that, which the node does when the
+// meta group changes its leader or is slow to commit.
+func putRules(t *testing.T, n *fleet.Node, name, text string) {
+	t.Helper()
+	must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
+		response, err := n.Client.Do(ctx, http.MethodPut, "/rules/"+name, text, "Content-Type", "application/yaml")
+		if strings.Contains(response.Body, `"outcome_unknown"`) {
+			return errors.New(response.Body)
+		}
+		if err != nil || response.Status >= http.StatusMultipleChoices {
+			t.Fatalf("set the rules: %v, %v", response, err)
+		}
+		return nil
+	}))
 }
 
 // awaitWorkersLead waits until the cluster is whole and the workers lead all shards, as they do in the long run.

@@ -110,10 +110,7 @@ func TestClusterScrapesItself(t *testing.T) {
 	}
 	alerts, err := os.ReadFile(filepath.Join("..", "..", "deploy", "alerts.yml"))
 	must(t, err)
-	if a, err := through.Do(t.Context(), http.MethodPut, "/rules/raftmetrics", string(alerts), "Content-Type",
-		"application/yaml"); err != nil || a.Status >= 300 {
-		t.Fatalf("set the rules: %v %v", a, err)
-	}
+	putRules(t, f.Node("c1"), "raftmetrics", string(alerts))
 	expect("raftmetrics c1 up\nraftmetrics w1 up\nraftmetrics w2 up\n")
 	later, err := f.AddWorker(t.Context(), "w3")
 	must(t, err)
