@@ -2,6 +2,7 @@ package model
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -24,11 +25,18 @@ func (w *world) importHistory() error {
 		rows[i].Value = w.value()
 	}
 	for range 2 {
-		if err := w.perform(local, w.historyImport(p.kind, rows)); err != nil {
+		if err := w.perform(w.reachOfHistory(rows), w.historyImport(p.kind, rows)); err != nil {
 			return err
 		}
 	}
 	return w.audit(p.kind)
+}
+
+// reachOfHistory returns what an import needs. It lists the delta series of its hours, and a listing looks back five
+// minutes, which from the first hour of the shards is in the archive.
+func (w *world) reachOfHistory(rows []oracle.Sample) reach {
+	secondHour := w.droppedBefore().Add(time.Hour)
+	return reach(slices.ContainsFunc(rows, func(s oracle.Sample) bool { return s.At.Before(secondHour) }))
 }
 
 // overlapHistories imports overlapping directories while samples are replaced and deleted.
