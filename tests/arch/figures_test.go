@@ -39,10 +39,16 @@ func TestReadmeHasTheMeasuredFigures(t *testing.T) {
 	f("a-month-of-data", fmt.Sprintf("median %#.2g worst %#.2g", month[0], month[1]),
 		find(`The month's queries peak at # / # MiB`))
 
-	const dashboard, pair = `\| (?:1 hour|7 days|30.day)[^|]*\| `, `[\d.]+ / [\d.]+ \| `
-	expect("#new-and-refreshed-dashboards) | " + ratioRange(find(dashboard+`# / #`)) + " | |")
-	expect("#new-and-refreshed-dashboards) | " + ratioRange(find(dashboard+pair+pair+`# / #`)) + " | |")
-	expect(ratioRange(find(`# / # MiB during the (?:new queries|refreshes)`)) + " times the memory.")
+	const dashboard, pair = `\| (?:\d hours?|7 days|30.day)[^|]*\| `, `[\d.]+ / [\d.]+ \| `
+	dashboards := func(section, text string) {
+		t.Helper()
+		ratios := func(pattern string) string { return ratioRange(findFigures(t, text, dashboard+pattern)) }
+		f(section, fmt.Sprintf("new %s refresh %s", ratios(`# / #`), ratios(pair+pair+`# / #`)),
+			findFigures(t, text, `# / # MiB during the (?:new queries|refreshes)`))
+	}
+	oneNode, threeNodes, _ := strings.Cut(page, "### Dashboards on three nodes")
+	dashboards("new-and-refreshed-dashboards", oneNode)
+	dashboards("dashboards-on-three-nodes", threeNodes)
 }
 
 // findFigures returns the numbers of all matches of a pattern, in which # stands for a number.
