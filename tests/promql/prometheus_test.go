@@ -55,6 +55,17 @@ func queryPrometheus(ctx context.Context, in storage.Queryable, q adapter.Query)
 	}
 }
 
+// failsAtAStep reports whether Prometheus fails with this error at one of the steps of a range query.
+func failsAtAStep(ctx context.Context, in storage.Queryable, q adapter.Query, err error) bool {
+	for step := q; q.Step > 0 && !step.Start.After(q.End); step.Start = step.Start.Add(q.Step) {
+		step.End = step.Start
+		if sameError(err, queryPrometheus(ctx, in, step).err) {
+			return true
+		}
+	}
+	return false
+}
+
 // randomFill writes the random samples of a seed.
 func randomFill(t *testing.T, seed uint64, to storage.AppenderV2) {
 	t.Helper()
@@ -138,6 +149,10 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 			if got.err == nil && want.err != nil && strings.Contains(name, "little") &&
 				hasSubquery.MatchString(q.Text) {
 				continue // The failing step of the subquery may lie between two slices, where no step needs it.
+			}
+			if want.err != nil && strings.Contains(name, "little") && !sameError(got.err, want.err) &&
+				failsAtAStep(t.Context(), prometheus, q, got.err) {
+				continue // Of two faults, Prometheus reports the first operator's, and slices report the earliest one.
 			}
 			failed := t.Failed()
 			points += compare(t, q, got, want)

@@ -146,8 +146,7 @@ func compareResponses(t *testing.T, q adapter.Query, plain, pushed *adapter.Engi
 func compare(t *testing.T, q adapter.Query, got, want response) (points int) {
 	t.Helper()
 	if want.err != nil || got.err != nil {
-		kind := func(err error) string { return duplicates.ReplaceAllString(fmt.Sprint(err), "") }
-		if want.err == nil || got.err == nil || !strings.Contains(kind(got.err), kind(want.err)) {
+		if !sameError(got.err, want.err) {
 			t.Errorf("%s: error %v, want %v", describe(q), got.err, want.err)
 		}
 		return 0
@@ -168,6 +167,12 @@ func compare(t *testing.T, q adapter.Query, got, want response) (points int) {
 		t.Errorf("%s: %d points, want %d", describe(q), len(got.points), len(want.points))
 	}
 	return len(want.points)
+}
+
+// sameError reports whether two evaluations have both failed, and for the same reason.
+func sameError(got, want error) bool {
+	kind := func(err error) string { return duplicates.ReplaceAllString(err.Error(), "") }
+	return got != nil && want != nil && strings.Contains(kind(got), kind(want))
 }
 
 func describe(q adapter.Query) string {
