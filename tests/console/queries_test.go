@@ -184,7 +184,7 @@ func TestTimeAndZoneAreChosen(t *testing.T) {
 	u.press(kb.Enter)
 	u.write("[name=from]", "2026-11-19")
 	u.press(kb.Enter)
-	u.see("1 line", "42")
+	u.see("1 line · a value each 10m", "42") // the earlier results have one line too, and the last one moves the page
 	u.click("All values")
 	u.see("Nov 20, 2026, 12:00:00")
 	u.click("Options")
