@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
-	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
 const (
@@ -44,6 +42,7 @@ type clients struct {
 	samples      int
 	body         string // with @ for the time
 	acknowledged atomic.Int64
+	onlyReads    atomic.Bool
 	stop         func() // waits for the requests in flight
 
 	mu       sync.Mutex
@@ -60,17 +59,18 @@ func (s *site) startClients(samples int) *clients {
 	c.send(s.t.Context(), request{isWrite: true})
 	must(s.t, c.requests[0].err)
 
-	seed := testseed.Get(s.t)
-	random := rand.New(rand.NewPCG(seed, 0))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for number := 1; ; number++ {
-			// In a fixed order, round robin over two nodes would give all writes to one of them.
-			writesFirst := random.IntN(2) == 0
+			// With this order, round robin over two or three nodes gives each a write within three of its requests.
+			writesFirst := number%2 == 0
 			for _, isWrite := range []bool{writesFirst, !writesFirst} {
 				if fleet.Pause(ctx, requestInterval/2) != nil {
 					return
+				}
+				if isWrite && c.onlyReads.Load() {
+					continue
 				}
 				running.Go(func() { c.send(context.WithoutCancel(ctx), request{isWrite: isWrite, number: number}) })
 			}

@@ -17,6 +17,9 @@ const (
 	brokenGrace     = 5 * time.Second
 	halfBrokenGrace = 10 * time.Second
 	anyTime         = time.Hour
+	// A write without a response makes a node check its links at once. Otherwise a ping must fail first (2.5 s), and the
+	// next read opens a link (0.75 s). The check takes 2 s, the leader's heartbeat 0.2 s, and the load balancer 0.85 s.
+	onlyReadsGrace = 7 * time.Second
 )
 
 // failure is a row of the matrix.
@@ -26,6 +29,7 @@ type failure struct {
 	grace  time.Duration
 	// withdraws says that after the grace, the node is never ready, and the others always are.
 	withdraws bool
+	onlyReads bool
 	// mtu is that of the machines, if the fault is that the network's is smaller. The writes are then large, and
 	// /health must name the MTU.
 	mtu         int
@@ -43,6 +47,10 @@ var failures = []failure{
 	{name: "Is cut off from its peers", inject: dropBothWays(all), grace: brokenGrace, withdraws: true},
 	{name: "Receives nothing from them", inject: drop{received: all}.inject, grace: brokenGrace, withdraws: true},
 	{name: "Cannot open connections", inject: drop{sent: "tcp dport 8080"}.inject, grace: brokenGrace, withdraws: true},
+	{
+		name: "Cannot open connections, and gets only reads", inject: drop{sent: "tcp dport 8080"}.inject,
+		grace: onlyReadsGrace, withdraws: true, onlyReads: true,
+	},
 	{
 		name: "Loses jumbo frames", inject: dropBothWays(overJumbo),
 		mtu: jumboMTU, grace: halfBrokenGrace, withdraws: true,
@@ -104,6 +112,7 @@ func (f failure) measure(victim *machine) string {
 		samples = largeWrite
 	}
 	c := s.startClients(samples)
+	c.onlyReads.Store(f.onlyReads)
 	s.pause(2 * time.Second)
 	repair := f.inject(victim)
 	began := time.Now()
