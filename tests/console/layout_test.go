@@ -52,8 +52,9 @@ func TestResponsesMoveNoButtons(t *testing.T) {
 	}
 	for _, width := range []int64{1440, 390} {
 		u.must(u.page.Look(width, 900, false))
-		u.visit("")
-		u.await(watchButtons)
+		u.visit("") // a new document, whose overview may still be loading
+		u.visit("#/queries")
+		u.await("document.title.startsWith('Queries') && " + watchButtons)
 		f(width, "#/explore?metric=load&by=host", "3 lines")
 		f(width, "#/explore?metric=load&by=host&view=table", "3 values")
 		f(width, "#/explore?metric=load&from=-3h&to=-2h", "show the whole range")

@@ -56,7 +56,8 @@ func enlarging(u *user, p *node.Process) {
 	u.await(enlargedText + " === 'Queue|8' && !document.body.innerText.includes('Six')")
 	u.wantText("location.hash", "#/dashboards?name=big&span=1d&panel=Queue&nth=1")
 	u.click("15m")
-	u.await(enlargedText + " === 'Queue|8' && location.hash.includes('15m')")
+	// The address changes before the page does, so this waits for the link that Escape follows.
+	u.await(enlargedText + " === 'Queue|8' && document.querySelector('.enlargement a').hash.includes('15m')")
 	u.press(kb.Escape)
 	u.awaitPanels("location.hash + ' ' + "+panelStats, "#/dashboards?name=big&span=15m 2|8")
 	u.wantText("document.activeElement.hash.endsWith('nth=1')", "true")

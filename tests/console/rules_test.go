@@ -35,8 +35,7 @@ func TestRules(t *testing.T) {
 	}
 	u := open(t, p.URL)
 	u.expected = []string{"status of 400", "status of 403", "status of 409"}
-	// Subtests delete this file while a page may still read it, which the console takes for an empty one.
-	u.expected = append(u.expected, "404 (Not Found) "+p.URL+"/rules/console/groups")
+	u.expectDeletion("/rules/console") // also by the console's buttons
 	u.ruleRequest(http.MethodPut, "/rules/blink", blinkingRule) // it runs during the first subtests
 	u.run("a rule is created and deleted", createAndDeleteRule)
 	u.run("the rule of a chart drops ended series, and slow ones are reported", endedAndSlowSeries)
@@ -74,6 +73,9 @@ func TestRules(t *testing.T) {
 // ruleRequest sends a request that must succeed, and returns the body of the response.
 func (u *user) ruleRequest(method, path, body string) string {
 	u.t.Helper()
+	if method == http.MethodDelete {
+		u.expectDeletion(path)
+	}
 	client := node.NewClient(u.node, 1)
 	defer client.Close()
 	response, err := client.Do(u.t.Context(), method, path, body)
@@ -81,6 +83,11 @@ func (u *user) ruleRequest(method, path, body string) string {
 		u.t.Fatalf("%s %s: %d %s, %v", method, path, response.Status, response.Body, err)
 	}
 	return response.Body
+}
+
+// expectDeletion lets an open page read a deleted rule file, which the console takes for an empty one.
+func (u *user) expectDeletion(path string) {
+	u.expected = append(u.expected, "404 (Not Found) "+u.node+path+"/groups")
 }
 
 // awaitResponse repeats a GET request until its response contains part, and returns the response.
