@@ -35,7 +35,8 @@ func TestRules(t *testing.T) {
 	}
 	u := open(t, p.URL)
 	u.expected = []string{"status of 400", "status of 403", "status of 409"}
-	u.expectDeletion("/rules/console") // also by the console's buttons
+	// The console's buttons delete this file, too.
+	u.expectDeletion("/rules/console")
 	u.ruleRequest(http.MethodPut, "/rules/blink", blinkingRule) // it runs during the first subtests
 	u.run("a rule is created and deleted", createAndDeleteRule)
 	u.run("the rule of a chart drops ended series, and slow ones are reported", endedAndSlowSeries)
