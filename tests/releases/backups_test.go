@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
@@ -32,7 +33,9 @@ func (s *server) storeBackups(t *testing.T, c *node.Client, folder string) {
 	if out, err := s.command(t, "backup", "create", "--incremental", directory).CombinedOutput(); err != nil {
 		t.Fatalf("incremental backup: %v\n%s", err, out)
 	}
-	firstMatch(t, filepath.Join(directory, "*", "files", "*.sealed"))
+	if s.has(t, cluster.SealedFiles) {
+		firstMatch(t, filepath.Join(directory, "*", "files", "*.sealed"))
+	}
 	must(t, compressDirectory(filepath.Join(folder, storedIncremental), directory))
 }
 

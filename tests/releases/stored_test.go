@@ -24,13 +24,15 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/tsdbutil"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
-// versions has a folder for each release, with what it stored.
+// versions has a folder for each release, with what it stored. 695281ac-level6 is from a build of that release whose
+// highest format level (meta.supported) is 6.
 const versions = "../testdata/versions"
 
 // Names in the folder of a release.
@@ -252,6 +254,12 @@ func (s *server) formatLevel(t *testing.T) int {
 	return view.Level
 }
 
+// has reports whether the server's format level has a feature.
+func (s *server) has(t *testing.T, f cluster.Feature) bool {
+	t.Helper()
+	return s.formatLevel(t) >= int(f.Level())
+}
+
 // succeed sends requests that must succeed.
 func (s *server) succeed(t *testing.T, requests ...string) {
 	t.Helper()
@@ -337,7 +345,10 @@ func store(t *testing.T, folder string) {
 	deps.destination.Status.Store(http.StatusServiceUnavailable)
 	// What this first run flushes is sealed. Later runs leave their samples in the heads.
 	s := startOn(t, data, append(deps.environment, "RAFTMETRICS_TEST_SEAL_BYTES=64")...)
-	s.storeBacklog(t, folder)
+	if s.has(t, cluster.Outbox) {
+		s.storeBacklog(t, folder)
+	}
+	seals := s.has(t, cluster.SealedFiles)
 	var kept []string
 	record := func(request string) {
 		t.Helper()
@@ -386,7 +397,9 @@ func store(t *testing.T, folder string) {
 	s.storeBackups(t, c, folder)
 	s.process.Kill()
 	deps.saveArchive(t, folder)
-	firstMatch(t, filepath.Join(data, "shards", "*", "*.sealed"))
+	if seals {
+		firstMatch(t, filepath.Join(data, "shards", "*", "*.sealed"))
+	}
 	must(t, compressDirectory(filepath.Join(folder, storedData), data))
 }
 
