@@ -119,7 +119,7 @@ func (m measurement) describeExempt() string {
 	}
 	add(m.all.Total()-m.counted.Total(), "replicas that it has taken over ("+remedy+")")
 	add(m.all.Future,
-		fmt.Sprintf("samples dated after %v (delete them with raftmetrics rm, and set FUTURE_MAX)", m.today))
+		fmt.Sprintf("samples dated after %v (delete them with raftmetrics rm, and lower FUTURE_MAX)", m.today))
 	if m.counted.Total()-m.counted.Future > m.state.Retention().Size {
 		add(m.all.Forever, "metrics that a rule keeps forever (raise the limit, or change the rule)")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
 	"github.com/raftmetrics/raftmetrics/application/compaction"
+	"github.com/raftmetrics/raftmetrics/application/ingest/intake"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -32,8 +33,9 @@ func TestDefaults(t *testing.T) {
 	if c.FlushEvery != compaction.AgeMaxDefault {
 		t.Errorf("FLUSH_EVERY=%v, want %v", c.FlushEvery, compaction.AgeMaxDefault)
 	}
-	if c.FutureMax != 0 || c.SeriesPerMetric != c.SeriesPerShard {
-		t.Errorf("FUTURE_MAX=%v, SERIES_PER_METRIC_MAX=%d: the defaults reject samples", c.FutureMax, c.SeriesPerMetric)
+	if c.FutureMax != intake.AheadDefault || c.SeriesPerMetric != c.SeriesPerShard {
+		t.Errorf("FUTURE_MAX=%v, SERIES_PER_METRIC_MAX=%d, want five years and the limit of a shard",
+			c.FutureMax, c.SeriesPerMetric)
 	}
 	if !c.Development || c.AuthToken != access.DevelopmentToken || c.BindAddr != "127.0.0.1" {
 		t.Errorf("without a token: development=%v bind=%q", c.Development, c.BindAddr)

@@ -52,10 +52,9 @@ var statusOfCode = map[string]int{
 
 // messageHints extends error messages with API-specific advice, which the use cases cannot give.
 var messageHints = map[string]string{
-	"timestamp_expired":   " with PUT /cluster/retention",
-	"timestamp_in_future": ", or allow them with the option FUTURE_MAX",
-	"retention_unseen":    "; GET /cluster/retention shows the current one",
-	"too_many_columns":    "; GET /samples has NDJSON, too",
+	"timestamp_expired": " with PUT /cluster/retention",
+	"retention_unseen":  "; GET /cluster/retention shows the current one",
+	"too_many_columns":  "; GET /samples has NDJSON, too",
 }
 
 // StatusOf returns the HTTP status that reports e.

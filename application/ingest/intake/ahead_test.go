@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
@@ -40,7 +41,8 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 		_, err := recorder.Record(t.Context(), inbound.RecordRequest{Observations: batch})
 		const want = "2 of 3 samples are more than 24h0m0s ahead of the cluster's clock, " +
 			"which shows 2000-01-01T00:00:00Z " +
-			"(sample 1 of cpu at 2000-01-02T00:00:00.000001Z); check the sender's clock and the unit of its timestamps"
+			"(sample 1 of cpu at 2000-01-02T00:00:00.000001Z); check the sender's clock and the unit of its timestamps" +
+			", or allow them with the option FUTURE_MAX"
 		if f := fault.From(err); f.Kind() != fault.Unprocessable || f.Code() != "timestamp_in_future" ||
 			f.Message() != want {
 			t.Errorf("%s %q, want %q", f.Code(), f.Message(), want)
@@ -55,6 +57,23 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 		n.unknown = true
 		takes(batch...) // nobody knows the time
 	})
+}
+
+func TestDefaultLimitNeedsAClockThatWasSet(t *testing.T) {
+	f := func(most time.Duration, clockYear, sampleYear int, want bool) {
+		t.Helper()
+		in := func(year int) metric.Timestamp {
+			return metric.Timestamp(time.Date(year, 2, 7, 0, 0, 0, 0, time.UTC).UnixMicro())
+		}
+		rule := intake.Ahead(most, &node{})(outbound.Times{Cluster: in(clockYear)})
+		if got := rule.Rejects != nil && rule.Rejects(in(sampleYear), metric.Series{}); got != want {
+			t.Errorf("%v in %d: a sample of %d is rejected=%v, want %v", most, clockYear, sampleYear, got, want)
+		}
+	}
+	f(intake.AheadDefault, 2027, 2036, true)
+	f(intake.AheadDefault, 2027, 2031, false)
+	f(intake.AheadDefault, 1970, 2027, false)
+	f(24*time.Hour, 1970, 2027, true)
 }
 
 // TestOthersAreStored writes samples of which some are too old, some too far ahead, and one is rejected by what
