@@ -15,6 +15,13 @@ import (
 	"testing"
 	"time"
 
+	collector "go.opentelemetry.io/proto/otlp/collector/metrics/v1"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
@@ -184,6 +191,7 @@ func TestBalancer(t *testing.T) {
 	tier.Long(t)
 	p := newProduction(t, "", 3)
 	c := p.balance()
+	c.checkGRPC()
 	c.inFlightMax = 200 // Requests that a frozen node holds must not delay the others.
 	c.during("rolling restart", 0, func() { p.run("restart_nodes $hosts") })
 	c.during("kill", 5*time.Second, p.service(2).Kill)
@@ -192,6 +200,23 @@ func TestBalancer(t *testing.T) {
 	p.check(p.service(3).Signal(syscall.SIGCONT))
 	p.checkService()
 	c.checkWrites()
+}
+
+// checkGRPC exports through the load balancer. A rejection must arrive with its status, by which clients decide whether
+// to retry.
+func (c *traffic) checkGRPC() {
+	roots := c.client.Transport.(*http.Transport).TLSClientConfig.RootCAs //nolint:errcheck // newProduction has set it
+	conn, err := grpc.NewClient(strings.TrimPrefix(c.balancer, "https://"),
+		grpc.WithTransportCredentials(credentials.NewClientTLSFromCert(roots, "")))
+	c.check(err)
+	defer func() { c.check(conn.Close()) }()
+	for token, want := range map[string]codes.Code{c.token: codes.OK, "a-wrong-token": codes.Unauthenticated} {
+		ctx := metadata.AppendToOutgoingContext(c.t.Context(), "authorization", "Bearer "+token)
+		_, err := collector.NewMetricsServiceClient(conn).Export(ctx, &collector.ExportMetricsServiceRequest{})
+		if status.Code(err) != want {
+			c.t.Errorf("an export over gRPC: %v, want %v", err, want)
+		}
+	}
 }
 
 // checkWrites checks that each acknowledged write is stored once, and no rejected one.

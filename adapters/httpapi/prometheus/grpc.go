@@ -97,6 +97,7 @@ func failGRPC(x *response.Exchange, r *http.Request, e *fault.Error, message str
 			h.Set("Grpc-Status-Details-Bin", base64.RawStdEncoding.EncodeToString(details))
 		}
 	}
+	h.Set("Content-Length", "0") // Over HTTP/1.1, a flush would begin a body, after which clients expect trailers.
 	x.WriteHeader(http.StatusOK)
 	x.Status = otlpStatusOf(e) // for the log and the metrics, which would otherwise show a success
 }
