@@ -35,6 +35,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/backfill"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/application/senders"
 	"github.com/raftmetrics/raftmetrics/application/summary"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
@@ -117,6 +118,10 @@ func (m *member) buildAdministration() {
 		Timer: n.clock, Entropy: system.Entropy{}, Observer: n.events,
 	})
 	m.documents = admin.NewDocuments(m.admin, m.heartbeat)
+	m.senders = senders.New(senders.Config{
+		Self: self.ID(), Members: membersPort{m}, Peers: m.members, Documents: m.documents, Queries: m.queries,
+		Clock: m.clock,
+	})
 	m.ruleFiles = rulefiles.New(m.documents, rulefile.Parser{Enabled: n.config.Features, Cluster: m.view})
 	m.queryAdmin = running.NewAdmin(n.journal, m.view, m.members)
 	m.silences = notify.NewSilences(m.documents, m.view, m.clock, m.replies, system.Entropy{})
@@ -126,6 +131,15 @@ func (m *member) buildAdministration() {
 		Peers: m.members, Entropy: system.Entropy{}, Clock: n.clock, Timer: n.clock,
 	})
 }
+
+// membersPort implements senders.Members.
+type membersPort struct{ m *member }
+
+// NodeIDs implements senders.Members.
+func (p membersPort) NodeIDs() []cluster.NodeID { return p.m.view.NodeIDs() }
+
+// Silent implements senders.Members.
+func (p membersPort) Silent(id cluster.NodeID) bool { return p.m.heartbeat.Silent(id) }
 
 // buildBackup builds the use cases that back up the cluster.
 func (m *member) buildBackup() {
@@ -171,6 +185,7 @@ func (m *member) ports() httpapi.Ports {
 		Cluster: a, Storage: a, Running: a, Rules: a, Targets: a, Dashboards: a, Notifications: a, Now: m.clock.Now,
 		Routing: routing, Features: m.view, Archive: &authz.Archive{Next: m.archive},
 		Summaries: summaries, SenderID: m.senderID(),
+		Senders: m.senders, Separations: &authz.Separations{Next: m.senders},
 	}
 }
 

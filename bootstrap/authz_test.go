@@ -93,6 +93,7 @@ var attempts = map[string][]attempt{
 	},
 	"GET /series/top": {{"/series/top", "", rejected, true}},
 	// has the slowest ones only, of whatever team
+	"GET /senders":           {{"/senders", "", rejected, false}},
 	"GET /queries":           {{"/queries", "", rejected, false}},
 	"GET /cluster":           {{"/cluster", "", rejected, false}},
 	"GET /cluster/retention": {{"/cluster/retention", "", rejected, false}},
@@ -197,6 +198,7 @@ var attempts = map[string][]attempt{
 	"GET /dashboards/{name}":      {{"/dashboards/x", "", rejected, false}},
 	"PUT /dashboards/{name}":      {{"/dashboards/x", `{"charts":[]}`, rejected, false}},
 	"DELETE /dashboards/{name}":   {{"/dashboards/x", "", rejected, false}},
+	"DELETE /senders/{id}":        {{"/senders/x", "", rejected, false}},
 	"DELETE /queries/{id}":        {{"/queries/x", "", rejected, false}},
 	"GET /debug/pprof/{profile}":  {{"/debug/pprof/heap", "", rejected, false}},
 	"GET /rules":                  {{"/rules", "", rejected, false}},
@@ -407,6 +409,7 @@ func TestEveryPortIsAuthorized(t *testing.T) {
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
 		"Statements": "reads by confined ports, see buildRequests", "Features": "is the format level",
 		"SenderID":  "only identifies the cluster's own remote writes",
+		"Senders":   "checks the caller's permission itself, and shows it nothing that it reads",
 		"Importer":  "writes by a confined port; see TestCountsNeedTheRightToRead for what it reads",
 		"Queries":   "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
 		"Summaries": "reads by confined ports, which TestRestrictedTokenSeesNothingElse shows",

@@ -134,7 +134,7 @@ func (m *member) completeLocalNode() {
 		Replication: m.replication, Registrar: ingest.NewRegistrar(m.replication, m.machine),
 		Maintainer: m.maintainer, Machine: m.machine, Snapshots: m.replicas, Timekeeper: m.timekeeper,
 		Balancer: m.balancer, DeletionGate: m.deletionGate,
-		Journal: m.node.journal, Telemetry: m.node.metrics,
+		Journal: m.node.journal, Senders: m.senders, Telemetry: m.node.metrics,
 		Monitoring: node.Monitoring{
 			Evaluator: mon.evaluator, Scraper: mon.scraper, Owners: m.owners,
 			Notifier: mon.notifying.notifier, Alertmanagers: &mon.notifying.managers, Feed: mon.feed,

@@ -33,6 +33,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/route"
 	"github.com/raftmetrics/raftmetrics/application/rules"
 	"github.com/raftmetrics/raftmetrics/application/rules/rulefiles"
+	"github.com/raftmetrics/raftmetrics/application/senders"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -77,6 +78,7 @@ type member struct {
 	analysis          inbound.Statements
 	admin             *admin.Service
 	documents         *admin.Documents
+	senders           *senders.Service
 	ruleFiles         *rulefiles.Service
 	queryAdmin        *running.Admin
 	silences          *notify.Silences

@@ -59,6 +59,9 @@ func (n *Node) checks() []health.Check {
 		{Code: "remote_write_lost", Find: n.inspect((*monitoring.Inspector).SendingLoses)},
 		{Code: "external_labels_differ", After: setupAfter, Find: n.inspect((*monitoring.Inspector).SentLabelsDiffer)},
 		{Code: "otlp_series_shared", Informational: true, Find: n.server.FindSharedSeries},
+		{Code: "senders_separated", Informational: true, Find: n.ofMember(
+			func(m *member) string { return m.senders.Find() },
+		)},
 		{Code: "targets_down", After: downAfter, Informational: true, Find: n.inspect(
 			(*monitoring.Inspector).TargetsDown,
 		)},

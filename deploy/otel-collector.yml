@@ -11,8 +11,8 @@ receivers:
   host_metrics:
     scrapers: {cpu: {}, memory: {}, load: {}, disk: {}, filesystem: {}, network: {}}
 processors:
-  # Without the label instance, all hosts would write the same series. A program that has its own ID keeps it, and needs
-  # one if it runs twice on a host.
+  # The label instance keeps the hosts apart. A program that has its own ID keeps it. If one without an ID runs twice on
+  # a host, RaftMetrics separates its processes by further labels.
   resource:
     attributes:
       - {key: service.instance.id, action: insert, value: "${env:HOSTNAME}"}
@@ -21,6 +21,7 @@ exporters:
     endpoint: http://localhost:8080 # any node, or a load balancer
     headers: {Authorization: Bearer local-dev-token-123} # AUTH_TOKEN, or a token with the scope write
     # An outage loses nothing until this many data points wait in memory. The default gives up after five minutes.
+    # StatsD needs the batches, in which equal counts of different sockets are told from retries.
     sending_queue: {sizer: items, queue_size: 1000000, batch: {}}
     retry_on_failure: {max_elapsed_time: 0s}
 service:

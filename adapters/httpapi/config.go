@@ -86,6 +86,8 @@ type Ports struct {
 	Notifications inbound.Notifications
 	Routing       inbound.Routing
 	Summaries     inbound.Summaries
+	Senders       inbound.Senders
+	Separations   inbound.Separations
 	// Features tells which formats the cluster may store.
 	Features outbound.Features
 	// SenderID is in the remote write requests that this cluster sends.
@@ -100,7 +102,7 @@ func (p Ports) isComplete() bool {
 	return p.Recorder != nil && p.Queries != nil && p.Statements != nil && p.Cluster != nil && p.Storage != nil &&
 		p.Running != nil && p.Deletions != nil && p.Archive != nil && p.Importer != nil &&
 		p.Rules != nil && p.Targets != nil && p.Dashboards != nil && p.Notifications != nil && p.Routing != nil &&
-		p.Summaries != nil && p.Features != nil && p.Now != nil
+		p.Summaries != nil && p.Senders != nil && p.Separations != nil && p.Features != nil && p.Now != nil
 }
 
 // Observer is notified of what the server does. Its methods are called concurrently and must not block.

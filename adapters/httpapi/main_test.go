@@ -43,6 +43,9 @@ const received = metric.Timestamp(1_722_513_600_000_000) // 2024-08-01T12:00:00Z
 type rig struct {
 	memory queryMemory
 	*Server
+	senders     *inboundmock.MockSenders
+	separations *inboundmock.MockSeparations
+
 	recorder   *inboundmock.MockRecorder
 	queries    *inboundmock.MockQueries
 	statements *inboundmock.MockStatements
@@ -119,7 +122,13 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		rules:      &fakeRules{Rules: &oneFile{file: inbound.RuleFile{Name: "a"}}},
 		dashboards: fakeDashboards{},
 		log:        &syncBuffer{},
+
+		senders:     inboundmock.NewMockSenders(ctrl),
+		separations: inboundmock.NewMockSeparations(ctrl),
 	}
+	rg.senders.EXPECT().Separation(gomock.Any()).AnyTimes()
+	rg.senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes()
+	rg.senders.EXPECT().TagDatabase(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
 	config := Config{
 		Tokens: access.NewTokens(),
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -146,6 +155,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		Features: meta.FormatLevel(),
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
+		Senders: rg.senders, Separations: rg.separations,
 		Archive: fixedArchive{}, Importer: &rg.importer,
 		Deletions: &rg.deletions, Notifications: notifying, Routing: routed, Now: received.Time,
 		Summaries: summary.Service{

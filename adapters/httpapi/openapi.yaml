@@ -1654,6 +1654,48 @@ paths:
         "204": {description: Canceled}
         default: {$ref: "#/components/responses/Error"}
 
+  /senders:
+    get:
+      operationId: listSeparatedSenders
+      tags: [Cluster]
+      security: *readers
+      summary: List the senders that get further labels, because they have shared a series
+      responses:
+        "200":
+          description: Oldest first. An entry has a job, or a scope, or a database and a metric
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [senders]
+                properties:
+                  senders:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, by, mixed_from, mixed_to]
+                      properties:
+                        id: {type: string}
+                        job: {type: string}
+                        instance: {type: string}
+                        scope: {type: string}
+                        database: {type: string}
+                        metric: {type: string}
+                        by: {type: string, enum: [attributes, start_time, database]}
+                        mixed_from: {type: string, format: date-time}
+                        mixed_to: {type: string, format: date-time}
+        default: {$ref: "#/components/responses/Error"}
+  /senders/{id}:
+    delete:
+      operationId: removeSeparatedSenders
+      tags: [Cluster]
+      summary: Give separated senders their original series, until they collide again
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}, example: id-of-GET-senders}
+      responses:
+        "204": {description: Removed}
+        default: {$ref: "#/components/responses/Error"}
+
   /rules:
     get:
       operationId: listRuleFiles

@@ -17,9 +17,17 @@ func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 				"\r\nContent-Type: application/x-protobuf\r\nConnection: close\r\nContent-Length: 5\r\n\r\n"+body)
 			defer closeNow(t, conn)
 			response, err := io.ReadAll(conn)
+			wantDelay := target != "/write" && target != "/api/v2/write" // InfluxDB's clients back off by themselves.
 			if err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 503 ") ||
-				!strings.Contains(string(response), "\r\nRetry-After: 1\r\n") {
-				t.Errorf("POST %s with %s: %v %.300s, want 503 with Retry-After", target, why, err, response)
+				strings.Contains(string(response), "\r\nRetry-After: 1\r\n") != wantDelay {
+				t.Errorf(
+					"POST %s with %s: %v %.300s, want 503 and Retry-After=%v",
+					target,
+					why,
+					err,
+					response,
+					wantDelay,
+				)
 			}
 		}
 		for _, target := range []string{

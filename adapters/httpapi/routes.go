@@ -58,6 +58,9 @@ func (s *Server) route() {
 		"/queries":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getQueries))},
 		"/queries/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteQuery))},
 
+		"/senders":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeparations))},
+		"/senders/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteSeparation))},
+
 		"/rules": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFiles))},
 		"/rules/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFile)).
 			Put(access.Admin, s.needsPorts(s.putRuleFile)).

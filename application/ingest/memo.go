@@ -33,6 +33,17 @@ func placeOf(shards shard.Map, series metric.Series, memo *inbound.SeriesMemo) (
 	return id, hash
 }
 
+// KeyHash returns a hash of the key of a series, which is valid in this process. A lazy series that has been recorded is
+// not parsed for it.
+func KeyHash(series metric.Series) uint32 {
+	if memo := memoOf(series); memo != nil {
+		if place := memo.Place.Load(); place != 0 {
+			return uint32(place >> 32)
+		}
+	}
+	return hashKey(series.Key())
+}
+
 // number returns the number of a series in a part as outbound.Columns has it. memo may be nil.
 func (s *splitter) number(p *part, local outbound.ShardWriter, series metric.Series, memo *inbound.SeriesMemo) uint32 {
 	if p.epoch == 0 {

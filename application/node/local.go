@@ -12,9 +12,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	runningqueries "github.com/raftmetrics/raftmetrics/application/query/running"
 	"github.com/raftmetrics/raftmetrics/application/retention"
+	"github.com/raftmetrics/raftmetrics/application/senders"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -38,6 +40,7 @@ type Local struct {
 	Timekeeper   *retention.Timekeeper
 	Balancer     *lead.Balancer
 	Journal      *runningqueries.Journal
+	Senders      *senders.Service
 	Telemetry    Telemetry
 	Monitoring
 }
@@ -159,6 +162,11 @@ func (l *Local) Queries(context.Context) (running.Report, error) {
 func (l *Local) ReadManifest(ctx context.Context, url string, v archive.Version) error {
 	_, err := l.ArchiveFiles.Manifest(ctx, url, v)
 	return err
+}
+
+// ObserveSenders implements outbound.Node.
+func (l *Local) ObserveSenders(_ context.Context, probes []sender.Probe) ([]sender.Verdict, error) {
+	return l.Senders.Observe(probes), nil
 }
 
 // EndQuery implements outbound.Node.

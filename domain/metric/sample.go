@@ -100,3 +100,9 @@ func (o Observation) Timed() bool { return o.timed }
 
 // Series returns which series was observed.
 func (o Observation) Series() Series { return o.sample.series }
+
+// In returns the same observation in another series.
+func (o Observation) In(series Series) Observation {
+	o.sample.series = series
+	return o
+}

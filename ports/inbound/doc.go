@@ -8,4 +8,4 @@
 // fault.From). A comment such as "NotFound (metric_not_found)" names the error's kind and, in brackets, its code.
 package inbound
 
-//go:generate go tool mockgen -typed -package inboundmock -destination ../../tests/mocks/inboundmock/inboundmock.go github.com/raftmetrics/raftmetrics/ports/inbound Cluster,Dashboards,Deletions,HealthReporter,Notifications,Queries,Recorder,Routing,Rules,Running,Statements,Storage,Targets
+//go:generate go tool mockgen -typed -package inboundmock -destination ../../tests/mocks/inboundmock/inboundmock.go github.com/raftmetrics/raftmetrics/ports/inbound Cluster,Dashboards,Deletions,HealthReporter,Notifications,Queries,Recorder,Routing,Rules,Running,Senders,Separations,Statements,Storage,Targets

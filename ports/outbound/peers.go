@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
@@ -92,6 +93,8 @@ type Node interface {
 	// Outbox returns what the node has of a shard's outbox, also without a replica. The records are those of
 	// Outbox.Read. It needs cluster.Outbox.
 	Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error)
+	// ObserveSenders passes probes to the node's sender.Tracker, and returns a verdict for each.
+	ObserveSenders(ctx context.Context, probes []sender.Probe) ([]sender.Verdict, error)
 }
 
 // Reader serves reads of all kinds. A Node reads its own replicas or any archived days; the readers of a gateway take

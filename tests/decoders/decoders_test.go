@@ -4,6 +4,7 @@ package decoders
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -107,7 +108,8 @@ func openTelemetry() decoder {
 	batch := newBatch()
 	d := otlp.NewDecoder(batch)
 	return intoBatch(batch, func(body []byte) error {
-		return d.Decode(bytes.Clone(body), bytes.HasPrefix(body, []byte("{")), time.Unix(7200, 0))
+		asJSON := bytes.HasPrefix(body, []byte("{"))
+		return d.Decode(context.Background(), bytes.Clone(body), asJSON, time.Unix(7200, 0))
 	})
 }
 

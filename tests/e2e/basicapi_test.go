@@ -52,9 +52,15 @@ func TestBasicAPI(t *testing.T) {
 
 	// Points within a microsecond.
 	const points = "p value=1 1760000000000000000\np value=1 1760000000000000001\nq value=1 1760000000000000002\n"
-	skipped := do(t, c, http.StatusNoContent, http.MethodPost, "/write", points).Header.Get("X-RaftMetrics-Skipped")
-	if want := "1; p; same-microsecond=1"; skipped != want {
-		t.Errorf("skipped %q, want %q", skipped, want)
+	for range 2 { // a retry counts once
+		written := do(t, c, http.StatusNoContent, http.MethodPost, "/write", points+"untimed value=1")
+		if skipped := written.Header.Get("X-RaftMetrics-Skipped"); skipped != "" {
+			t.Errorf("skipped %q, want nothing", skipped)
+		}
+		sum := do(t, c, http.StatusOK, http.MethodGet, "/aggregate?metric=p&agg=sum", "").Body
+		if !strings.Contains(sum, `"sum":2`) {
+			t.Errorf("%s, want the sum 2", sum)
+		}
 	}
 }
 

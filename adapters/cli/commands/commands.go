@@ -51,8 +51,23 @@ func All(
 		c.dashboards(), c.demo(), c.prove(),
 	}
 	cluster := []*cobra.Command{
-		c.status(), withList(c.showAlerts), c.monitor(), withList(c.targets), c.rules(), c.node(), c.retention(),
-		withList(c.queries), c.archive(), c.verify(), c.flush(), c.rebalance(), c.upgrade(), c.compareCommand(),
+		c.status(),
+		withList(c.showAlerts),
+		c.monitor(),
+		withList(c.targets),
+		c.rules(),
+		c.node(),
+		c.retention(),
+		withList(
+			c.queries,
+		),
+		withList(c.senders),
+		c.archive(),
+		c.verify(),
+		c.flush(),
+		c.rebalance(),
+		c.upgrade(),
+		c.compareCommand(),
 		withList(c.tokens),
 	}
 	for _, cmd := range data {

@@ -7,6 +7,7 @@
 package appender
 
 import (
+	"maps"
 	"math"
 	"time"
 
@@ -115,6 +116,19 @@ func (b *Batch) empty() {
 	b.special, b.pendingMetadata, b.keyBytes = false, nil, 0
 }
 
+// Checkpoint returns a function that discards the items that have not been flushed, and the rejections since this call.
+// Call it while the batch is empty.
+func (b *Batch) Checkpoint() (rollBack func()) {
+	rejected, byUnit, rejection := b.rejected, maps.Clone(b.rejectedByUnit), b.rejection
+	return func() {
+		b.empty()
+		b.lastExemplar = exemplarCursor{}
+		b.rejected = rejected
+		b.rejectedByUnit = maps.Clone(byUnit)
+		b.rejection = rejection
+	}
+}
+
 // Available returns how many more values fit before the batch is flushed.
 func (b *Batch) Available() int {
 	if b.keyBytes >= keyBytesFull {
@@ -162,6 +176,13 @@ func (b *Batch) reject(kind Kind, unit int32, reason error) {
 func (b *Batch) Number(series metric.Series, at int64, value float64, start int64) error {
 	b.values = payload.AppendValue(b.values[:0], value, start)
 	return b.add(Number, series, at, 0)
+}
+
+// TiedNumber adds a float sample beside the others of its series and millisecond. Each needs a rank of its own, below
+// 1,000, which becomes its microsecond. Number uses rank 0.
+func (b *Batch) TiedNumber(series metric.Series, at int64, rank int, value float64) error {
+	b.values = payload.AppendValue(b.values[:0], value, 0)
+	return b.add(Number, series, at, rank)
 }
 
 // Histogram adds a native histogram at its own timestamp.

@@ -1,8 +1,10 @@
 package lineprotocol
 
 import (
+	"cmp"
 	"math/bits"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -53,7 +55,7 @@ func (f *fractions) sharedMicroseconds(batch []metric.Observation) map[metric.Ti
 // timeOf gives an observation without a timestamp one that nanoseconds cannot express.
 func timeOf(o *metric.Observation) metric.Timestamp { return o.At(metric.TimestampMin).Timestamp() }
 
-// countCollisions counts the samples of the batch that are lost with their nanoseconds.
+// countCollisions counts the samples of the batch that differ from an earlier one only in their nanoseconds.
 func (d *Decoder) countCollisions() {
 	if len(d.fractions.nanos) == 0 || d.lineCount < 2 {
 		return
@@ -80,9 +82,42 @@ func (d *Decoder) countCollisions() {
 		own := instant{slot{o.Series().KeyHash(), at}, d.fractions.nanos[i]}
 		if slots[own.slot] && !instants[own] {
 			d.skipped.Collisions++
-			d.skipped.addName(o.Series().Name().String())
 		}
 		slots[own.slot] = true
 		instants[own] = true
 	}
+}
+
+// KeepCollisions returns the batch of the last Decode for write.KeepTies, which keeps the points of a series that
+// differ only in their nanoseconds. Of those with equal nanoseconds it has the last. Observations without a timestamp
+// get now. Call it only if Skipped has collisions.
+func (d *Decoder) KeepCollisions(now metric.Timestamp) ([]metric.Observation, error) {
+	type exact struct {
+		metric.Sample
+		nanos uint16
+	}
+	points := make([]exact, len(d.observations))
+	for i, o := range d.observations {
+		points[i] = exact{o.At(now), d.fractions.nanos[i]}
+	}
+	compare := func(a, b exact) int {
+		return cmp.Or(
+			cmp.Compare(a.Timestamp(), b.Timestamp()),
+			cmp.Compare(a.Series().Key(), b.Series().Key()),
+			cmp.Compare(a.nanos, b.nanos),
+		)
+	}
+	slices.SortStableFunc(points, compare)
+	kept := make([]metric.Observation, 0, len(points))
+	for i, p := range points {
+		if i+1 < len(points) && compare(p, points[i+1]) == 0 {
+			continue
+		}
+		o, err := metric.NewObservationAt(p.Series(), p.Timestamp(), p.Value())
+		if err != nil {
+			return nil, err
+		}
+		kept = append(kept, o)
+	}
+	return kept, nil
 }

@@ -48,9 +48,10 @@ type Options struct {
 type Skipped struct {
 	Lines  int // bad lines
 	Fields int // string fields
-	// Collisions counts the samples that another one of their series replaces, although their nanoseconds differ.
+	// Collisions counts the samples that another one of their series would replace, although their nanoseconds differ.
+	// See Decoder.KeepCollisions.
 	Collisions int
-	Names      []string // distinct metric names of the first string fields and collisions
+	Names      []string // distinct metric names of the first string fields
 }
 
 // Decoder turns lines into observations. It can be reused after Reset. It is not safe for concurrent use.

@@ -41,7 +41,7 @@ func (p *point) indexedField(prefix, text []byte, from int, options Options) (en
 	if problem != nil {
 		return 0, false
 	}
-	if i < len(text) && text[i] == '"' {
+	if isFirst := len(p.values)+p.stringCount == 0; isString(text[from:i-1], text, i, isFirst) {
 		end, problem = p.skipString(text[from:i-1], text, i, options)
 		return end, problem == nil
 	}

@@ -231,7 +231,7 @@ func (p *point) fields(cache *Cache, g *group, text []byte, i int, options Optio
 			}
 		}
 		key := text[keyFrom : i-1]
-		if i < len(text) && text[i] == '"' {
+		if isString(key, text, i, first) {
 			i, problem = p.skipString(key, text, i, options)
 			if problem != nil {
 				return i, problem

@@ -36,6 +36,7 @@ var (
 	inTags        = strings.NewReplacer("\ue000", ",", "\ue001", " ", "\ue002", "=")
 	inMeasurement = strings.NewReplacer("\ue000", ",", "\ue001", " ", "\ue002", `\=`)
 	quoted        = regexp.MustCompile(`^"(?:[^"\\]|\\(?s:.))*"`)
+	quotedNumber  = regexp.MustCompile(`^"(-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?)"([, \t\r\n]|$)`)
 	decimalWord   = regexp.MustCompile(`^[-+0-9.eE]+$`)
 	wholeWord     = regexp.MustCompile(`^-?[0-9]{1,19}$`)
 )
@@ -84,9 +85,10 @@ func (r *reference) point(s string, o Options) (string, error) {
 	if err != nil || parts[0] == "" {
 		return "", errReference
 	}
-	from := len(r.samples)
+	from, skipped := len(r.samples), r.skipped
 	for rest = "," + strings.TrimLeft(rest, " \t"); strings.HasPrefix(rest, ","); {
-		if rest, err = r.field(inMeasurement.Replace(parts[0]), tags, rest[1:], o); err != nil {
+		isFirst := len(r.samples) == from && r.skipped == skipped
+		if rest, err = r.field(inMeasurement.Replace(parts[0]), tags, rest[1:], isFirst, o); err != nil {
 			return "", err
 		}
 	}
@@ -102,12 +104,17 @@ func (r *reference) point(s string, o Options) (string, error) {
 	return strings.TrimLeft(rest, " \t"), err
 }
 
-func (r *reference) field(measurement string, tags metric.Tags, s string, o Options) (string, error) {
+func (r *reference) field(measurement string, tags metric.Tags, s string, isFirst bool, o Options) (string, error) {
 	end := strings.IndexAny(s, "=, \n")
 	if end <= 0 || s[end] != '=' {
 		return "", errReference
 	}
 	key, s := inTags.Replace(s[:end]), s[end+1:]
+	if number := quotedNumber.FindStringSubmatch(s); number != nil && (key == "value" || isFirst && number[2] != ",") {
+		if _, err := strconv.ParseFloat(number[1], 64); err == nil {
+			s = number[1] + s[len(number[1])+2:]
+		}
+	}
 	if text := quoted.FindString(s); text != "" {
 		if o.RejectStrings {
 			return "", errReference

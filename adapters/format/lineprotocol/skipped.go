@@ -9,12 +9,8 @@ func (d *Decoder) countSkipped() {
 		if len(d.skipped.Names) == SkippedNamesMax {
 			return
 		}
-		d.skipped.addName(metricName(measurementOf(d.point.prefix), key))
-	}
-}
-
-func (s *Skipped) addName(name string) {
-	if len(s.Names) < SkippedNamesMax && !slices.Contains(s.Names, name) {
-		s.Names = append(s.Names, name)
+		if name := metricName(measurementOf(d.point.prefix), key); !slices.Contains(d.skipped.Names, name) {
+			d.skipped.Names = append(d.skipped.Names, name)
+		}
 	}
 }

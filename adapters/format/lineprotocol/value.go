@@ -21,6 +21,34 @@ func parseNumber(text []byte, i int) (value float64, end int, problem error) {
 	return parseNumberSlow(text, i)
 }
 
+// isString reports whether the value that starts at i is a string, and not a quoted number. isFirst says whether its
+// field is the first of its line.
+func isString(key, text []byte, i int, isFirst bool) bool {
+	return i < len(text) && text[i] == '"' && !isQuotedNumber(key, text, i, isFirst)
+}
+
+// isQuotedNumber reports whether the string that starts at i is a number, as flows pass on the payloads of MQTT. That
+// holds only for the field value and for a line's only field: beside others, such strings are mostly versions and
+// serial numbers.
+func isQuotedNumber(key, text []byte, i int, isFirst bool) bool {
+	_, end, ok := scanQuoted(text, i)
+	if !ok {
+		return false
+	}
+	isLast := end == len(text) || text[end] != ','
+	return string(key) == valueField || (isFirst && isLast)
+}
+
+// scanQuoted parses a whole value such as "21.5", whose quote is at i, and returns the index after it.
+func scanQuoted(text []byte, i int) (value float64, end int, ok bool) {
+	value, end, outcome := decimal.Scan(text, i+1)
+	if outcome != decimal.Finite || end == len(text) || text[end] != '"' {
+		return 0, i, false
+	}
+	end++
+	return value, end, end == len(text) || isValueEnd(text[end])
+}
+
 // isInteger reports whether the number text[from:end] is followed by i or u and certainly fits that type.
 func isInteger(text []byte, from, end int) bool {
 	after := end + 1
@@ -39,6 +67,10 @@ func isInteger(text []byte, from, end int) bool {
 
 // parseNumberSlow is the slow path of parseNumber, for unusual formats.
 func parseNumberSlow(text []byte, i int) (value float64, end int, problem error) {
+	if i < len(text) && text[i] == '"' { // The caller has ruled out a string.
+		value, end, _ = scanQuoted(text, i)
+		return value, end, nil
+	}
 	for end = i; end < len(text) && !isValueEnd(text[end]); {
 		end++
 	}

@@ -8,12 +8,17 @@
 // deliberate differences. An invalid data point is dropped by itself, whereas Prometheus rejects the whole request.
 // Exemplars go to the bucket that their value belongs to, even if they are not sorted. A request yields at most
 // targetInfoMax samples of target_info per resource.
+//
+// Three additions keep numbers right that Prometheus loses. Gauges within a millisecond are all stored (slots.go).
+// Senders that share a series are found (probes.go) and get further labels (separation.go). A new histogram begins with
+// a zero (zeros.go).
 package otlp
 
 import (
-	"hash/maphash"
+	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -26,6 +31,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 const (
@@ -34,6 +41,12 @@ const (
 	targetInfoStep = 150 * time.Second
 	// targetInfoMax bounds its samples in a request.
 	targetInfoMax = 1000
+
+	// passesMax bounds how often resources are decoded: once, and again for each separation.
+	passesMax = 1 + int(sender.ByStartTime)
+	// groupSpaceMin is the space in the batch at which a group of resources ends, so that the next one does not flush
+	// the batch before its senders are compared.
+	groupSpaceMin = metric.BatchSamplesMax / 4
 
 	cumulative = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
 )
@@ -56,10 +69,9 @@ type Options struct {
 	Deltas bool
 	// Memory is charged with the decoded messages. It may be nil.
 	Memory Memory
-	// Senders finds collisions with earlier requests of the same Caller, who must learn nothing about others. It may
-	// be nil.
-	Senders *Senders
-	Caller  string
+	// Senders compares the senders of a request with earlier ones. If it is nil, none is separated, and histograms get
+	// no zero.
+	Senders inbound.Senders
 }
 
 // Memory is the budget for decoding.
@@ -76,12 +88,24 @@ type Decoder struct {
 	units      otlptranslator.UnitNamer
 	names      otlptranslator.LabelNamer
 	translated translatedKeys
-	collisions collisions
+	slots      slots
+	probes     probes
+	sender     currentSender
+	young      []youngPoint
+	collision  Collision      // of the request
+	separated  sender.Key     // by the request
+	body       []byte         // of the request
+	bodyDigest digest         // 0 until it is needed
 	identity   []label        // job and instance, sorted
 	promoted   []label        // of the resource, sorted; attributes of a data point take precedence
 	fixed      []label        // identity and those of the scope, sorted; they take precedence over attributes
 	isDelta    bool           // the current metric
 	isGauge    bool           // likewise
+	isCounter  bool           // likewise: it never falls
+	isBuckets  bool           // likewise: it is a histogram
+	isStatsD   bool           // the current scope
+	isYoung    bool           // the current data point is the last of young
+	rank       int            // of the current data point in its millisecond
 	stream     digest         // of the current metric with its scope and resource
 	id         metric.DeltaID // of the current data point, if it is a delta
 	start      int64          // of the current data point, in milliseconds
@@ -118,19 +142,23 @@ func (d *Decoder) Configure(o Options) {
 
 // Decode adds the contents of body to the batch and flushes it. now is when the request arrived. Batch.RejectedUnits
 // returns the number of data points that cannot be stored. An error of kind Invalid means that the body is malformed;
-// the data before the defect may be stored. Other errors come from Options.Memory and Batch.Flush. Decode may modify
-// body.
-func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
+// the data before the defect may be stored. Other errors come from Options.Memory, Options.Senders and
+// Batch.Flush. Decode may modify body.
+func (d *Decoder) Decode(ctx context.Context, body []byte, asJSON bool, now time.Time) error {
 	var scan scanner
 	resources, err := scan.split(body, asJSON)
 	d.repaired = scan.repaired
 	d.replaced = scan.replaced
 	d.labelBytes = 0
-	d.collisions = collisions{
-		enabled: len(resources) > 1 || scan.repaired, withinResource: scan.repaired,
-		senders: d.options.Senders, caller: maphash.String(hashSeed, d.options.Caller),
+	d.collision = Collision{}
+	d.separated = sender.Key{}
+	d.body = body
+	d.bodyDigest = 0
+	d.slots = slots{withinResource: scan.repaired}
+	if len(resources) > 1 || scan.repaired {
+		d.slots.enable()
 	}
-	defer d.collisions.release()
+	defer d.release()
 	if err != nil {
 		return err
 	}
@@ -142,16 +170,72 @@ func (d *Decoder) Decode(body []byte, asJSON bool, now time.Time) error {
 		defer release()
 	}
 	d.points, d.now = 0, now
+	for len(resources) > 0 {
+		count, err := d.storeGroup(ctx, resources, asJSON)
+		if err != nil {
+			return err
+		}
+		resources = resources[count:]
+	}
+	return nil
+}
+
+// release drops the references to the last request.
+func (d *Decoder) release() {
+	d.body = nil
+	d.slots = slots{}
+	d.young = nil
+	d.sender = currentSender{}
+	d.probes.reset()
+}
+
+// storeGroup stores as many of the resources as fit into the batch, and returns their number. If that shows senders to
+// share a series, it decodes them again before anything is stored.
+func (d *Decoder) storeGroup(ctx context.Context, resources [][]byte, asJSON bool) (count int, err error) {
+	rollBack := d.batch.Checkpoint()
+	points, labelBytes, collision := d.points, d.labelBytes, d.collision
+	for pass := 1; ; pass++ {
+		d.young = nil
+		d.probes.reset()
+		if count, err = d.addGroup(resources, asJSON); err != nil {
+			return 0, err
+		}
+		separated, err := d.compareSenders(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if !separated || pass == passesMax {
+			break
+		}
+		rollBack()
+		clear(d.slots.points)
+		clear(d.slots.ranks)
+		d.points = points
+		d.labelBytes = labelBytes
+		d.collision = collision
+	}
+	if err := d.addZeros(ctx); err != nil {
+		return 0, err
+	}
+	return count, d.batch.Flush()
+}
+
+// addGroup adds at least one resource, and more until the batch is nearly full. It returns their number.
+func (d *Decoder) addGroup(resources [][]byte, asJSON bool) (count int, _ error) {
 	for _, data := range resources { // one at a time: a decoded message is far larger than its encoding
 		r, err := unmarshal(data, asJSON)
 		if err == nil {
 			err = d.addResource(r)
 		}
 		if err != nil {
-			return err
+			return 0, err
+		}
+		count++
+		if d.batch.Available() < groupSpaceMin {
+			break
 		}
 	}
-	return d.batch.Flush()
+	return count, nil
 }
 
 // Repaired reports whether the last request had text that is not UTF-8, which was replaced by question marks.
@@ -160,13 +244,18 @@ func (d *Decoder) Repaired() bool { return d.repaired }
 func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 	attributes := r.GetResource().GetAttributes()
 	d.setResource(attributes)
-	d.collisions.nextResource(attributes, d.identity)
 	d.first, d.end = math.MaxInt64, math.MinInt64
 	ofResource := digest(0).attributes(attributes)
+	d.slots.resource = origin{index: d.slots.resource.index + 1, attributes: ofResource}
+	if d.slots.points == nil && hasCloseGauges(r) {
+		d.slots.enable()
+	}
 	inResource := d.mayBeRepaired(attributes)
-	for _, scope := range r.GetScopeMetrics() {
+	for i, scope := range r.GetScopeMetrics() {
 		d.setScope(scope)
 		about := scope.GetScope()
+		d.setSender(attributes, about.GetName(), i == 0)
+		d.isStatsD = strings.HasSuffix(about.GetName(), statsDScope)
 		ofScope := ofResource.scope(about)
 		inScope := d.mayBeRepaired(about.GetAttributes(), about.GetName(), about.GetVersion())
 		for _, m := range scope.GetMetrics() {
@@ -177,7 +266,8 @@ func (d *Decoder) addResource(r *metrics.ResourceMetrics) error {
 			}
 		}
 	}
-	d.collisions.endResource()
+	d.probes.endSender()
+	d.sender = currentSender{}
 	return d.addTargetInfo(attributes)
 }
 
@@ -273,6 +363,8 @@ func (d *Decoder) addMetric(m *metrics.Metric) error {
 	}
 	name, err := d.metricName(about)
 	d.isGauge = about.Type == otlptranslator.MetricTypeGauge
+	d.isBuckets = kind == prompb.MetricMetadata_HISTOGRAM
+	d.isCounter = kind != prompb.MetricMetadata_GAUGE
 	d.isDelta = temporality == metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA
 	switch {
 	case err != nil:

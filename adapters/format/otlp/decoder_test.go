@@ -1,6 +1,7 @@
 package otlp_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -52,6 +53,7 @@ type fixture struct {
 	decoder *otlp.Decoder
 	numbers map[string]float64 // by series and time in seconds
 	others  map[string][]float64
+	samples []string // the floats of the last request, as "key microsecond value"
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -68,6 +70,7 @@ func newFixture(t *testing.T) *fixture {
 func (fx *fixture) decode(body []byte, asJSON bool) error {
 	fx.batch.Reset()
 	fx.numbers, fx.others = map[string]float64{}, map[string][]float64{}
+	fx.samples = nil
 	fx.batch.Begin(time.Unix(7200, 0), metric.Part{}, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		for _, o := range req.Observations {
 			s := o.At(0)
@@ -76,10 +79,11 @@ func (fx *fixture) decode(body []byte, asJSON bool) error {
 				continue
 			}
 			fx.numbers[fmt.Sprintf("%s %d", s.Series().Key(), s.Timestamp()/1_000_000)] = s.Value()
+			fx.samples = append(fx.samples, fmt.Sprintf("%s %d %v", s.Series().Key(), s.Timestamp(), s.Value()))
 		}
 		return inbound.RecordReply{}, nil
 	})
-	return fx.decoder.Decode(body, asJSON, time.Unix(7200, 0))
+	return fx.decoder.Decode(context.Background(), body, asJSON, time.Unix(7200, 0))
 }
 
 func TestMetricsAreTranslated(t *testing.T) {

@@ -14,6 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
+// statsDScope ends the scope of the Collector's StatsD receiver. It emits a delta for each client socket, with nothing
+// that tells them apart.
+const statsDScope = "/statsdreceiver"
+
 // digest is a hash of what distinguishes a delta from others: its resource, scope, metric, attributes and buckets.
 // It does not depend on the encoding or the batch. It is stored, so a change would make retries count twice.
 type digest uint64
@@ -60,6 +64,12 @@ func (d *Decoder) deltaID(p point) metric.DeltaID {
 	}
 	if d.ambiguous || d.mayBeRepaired(p.GetAttributes()) { // only the same request is known to repeat it
 		h = h.numbers(uint64(d.replaced), uint64(d.points))
+	}
+	if d.isStatsD { // likewise
+		if d.bodyDigest == 0 {
+			d.bodyDigest = digest(xxhash.Sum64(d.body))
+		}
+		h = h.numbers(uint64(d.bodyDigest), uint64(d.points))
 	}
 	return payload.DeltaID(uint64(h), amountOf(p), p.GetStartTimeUnixNano(), p.GetTimeUnixNano())
 }

@@ -78,15 +78,21 @@ func (d *Decoder) setResource(attributes []*common.KeyValue) {
 	if job != "" {
 		d.identity = append(d.identity, label{model.JobLabel, job})
 	}
+	d.promoted = d.promotedLabels(attributes, func(string) bool { return false })
+}
+
+// promotedLabels returns the resource attributes that the configuration promotes, and those that also selects.
+func (d *Decoder) promotedLabels(attributes []*common.KeyValue, also func(key string) bool) []label {
 	t := &d.options.Translation
 	promoted := map[string]string{}
 	for _, a := range attributes {
-		if t.PromoteAllResourceAttributes && !slices.Contains(t.IgnoreResourceAttributes, a.GetKey()) ||
-			slices.Contains(t.PromoteResourceAttributes, a.GetKey()) {
-			d.promote(promoted, a.GetKey(), a.GetValue())
+		key := a.GetKey()
+		isSelected := (t.PromoteAllResourceAttributes || also(key)) && !slices.Contains(t.IgnoreResourceAttributes, key)
+		if isSelected || slices.Contains(t.PromoteResourceAttributes, key) {
+			d.promote(promoted, key, a.GetValue())
 		}
 	}
-	d.promoted = sortedLabels(promoted)
+	return sortedLabels(promoted)
 }
 
 // setScope sets the labels that the data points of a scope get whatever their attributes are.
@@ -163,7 +169,7 @@ func (d *Decoder) setLabels(attributes []*common.KeyValue) error {
 	}
 	d.labels = joinLabels(d.labels)
 	own := d.labels
-	for _, l := range d.promoted {
+	for _, l := range d.promotedOfPoint() {
 		if !d.isFixed(l.name) && !hasLabel(own, l.name) {
 			d.labels = append(d.labels, l)
 		}
@@ -237,7 +243,9 @@ func (d *Decoder) series(name string, more ...label) (metric.Series, error) {
 	for _, l := range more {
 		d.buf = appender.AppendLabel(d.buf, l.name, l.value)
 	}
-	return d.batch.Series(d.buf)
+	series, err := d.batch.Series(d.buf)
+	d.probes.noteSeries(name, series)
+	return series, err
 }
 
 // stringOf formats a value as a string: lists and maps as JSON, bytes as base64.

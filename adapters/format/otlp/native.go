@@ -74,6 +74,7 @@ func (d *Decoder) addNative(name string, p point, h *histogram.Histogram, exempl
 	if d.isDelta && !metric.IsStale(h.Sum) {
 		err = d.addDelta(series, appender.Delta{At: at, Histogram: &message})
 	} else {
+		d.noteYoungSeries(series, h)
 		err = d.batch.Histogram(series, &message)
 	}
 	if err != nil {

@@ -50,6 +50,9 @@ func trackTimes[P point](d *Decoder, points []P) int {
 // nextPoint starts a data point.
 func (d *Decoder) nextPoint() {
 	d.points++
+	d.rank = 0
+	d.isYoung = false
+	d.probes.awaiting = nil
 	d.batch.SetUnit(d.points)
 }
 
@@ -58,7 +61,15 @@ func (d *Decoder) nextPoint() {
 func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok bool) {
 	d.nextPoint()
 	at, d.start = d.timeOf(p), int64(p.GetStartTimeUnixNano())/nanosPerMilli
+	arrived := arrival{at: at, nanos: p.GetTimeUnixNano(), amount: amountOf(p), unit: d.points}
+	arrived.isGauge = d.isGauge && !metric.IsStale(valueOrStale(p, 0))
+	if !d.isGauge && !d.isDelta && d.start < at { // A sender that knows no start time repeats the timestamp.
+		arrived.start = p.GetStartTimeUnixNano()
+	}
 	err := d.setLabels(p.GetAttributes())
+	if err == nil {
+		err = d.addStartLabel(arrived)
+	}
 	if err == nil {
 		err = d.chargeLabels(name)
 	}
@@ -69,14 +80,20 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 		d.batch.Reject(kind, err)
 		return at, false
 	}
-	if d.isDelta {
+	if d.isDelta { // Deltas add up, whoever sends them.
 		d.id = d.deltaID(p)
+		return at, true
 	}
-	arrived := arrival{at: at, amount: amountOf(p), unit: d.points, isDelta: d.isDelta}
-	if !d.isGauge && d.start < at { // A sender that knows no start time repeats the timestamp.
-		arrived.start = p.GetStartTimeUnixNano()
+	if d.options.Senders != nil {
+		d.offerProbe(name, p, arrived)
 	}
-	if replaced := d.collisions.add(name, d.labels, arrived); replaced != 0 {
+	if d.isBuckets {
+		d.noteYoung(name, p, arrived)
+	}
+	rank, replaced := d.slots.add(name, d.labels, arrived)
+	d.rank = rank
+	if replaced != 0 {
+		d.collision.note(d.sender.key, name)
 		d.batch.SetUnit(replaced)
 		d.batch.Reject(kind, errReplaced)
 		d.batch.SetUnit(d.points)
@@ -148,7 +165,8 @@ func (d *Decoder) addSample(name string, at int64, number float64, exemplars []*
 	if d.isDelta && !metric.IsStale(number) {
 		err = d.addDelta(series, appender.Delta{At: at, Value: number})
 	} else {
-		err = d.batch.Number(series, at, number, 0)
+		d.noteYoungSeries(series, nil)
+		err = d.batch.TiedNumber(series, at, d.rank, number)
 	}
 	if err != nil {
 		return err

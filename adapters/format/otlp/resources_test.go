@@ -3,7 +3,8 @@ package otlp_test
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
+	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,85 +47,66 @@ func TestCollisionsAreReported(t *testing.T) {
 	f("indistinguishable senders", 1, 1, gauge("a", 1, 1), gauge("a", 1, 2))
 	const buckets = `"histogram":{"aggregationTemporality":2,"dataPoints":[{"count":1,"sum":1,"bucketCounts":[1]}]}`
 	f("a point of several samples", 1, 1, ofHost("a", buckets), ofHost("b", buckets))
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}})
-	f("turns within a request", 1, 0, gauge("a", 1, 1), gauge("b", 2, 2), gauge("a", 3, 1))
 	promoting := config.DefaultOTLPConfig
 	promoting.PromoteResourceAttributes = []string{"host.name"}
 	fx.decoder.Configure(otlp.Options{Translation: promoting})
 	f("promoted", 0, 0, gauge("a", 1, 1), gauge("b", 1, 2))
 }
 
-func TestCollisionsAcrossRequestsAreReported(t *testing.T) {
+func TestGaugesOfOneMillisecondAreAllKept(t *testing.T) {
 	t.Parallel()
-	// A request is a letter for its caller, one for its host, and its minute.
-	f := func(name, requests, want string) {
-		t.Helper()
-		fx, senders := newFixture(t), &otlp.Senders{}
-		var reported []string
-		for request := range strings.FieldsSeq(requests) {
-			var caller, host rune
-			var minute int
-			if _, err := fmt.Sscanf(request, "%c%c%d", &caller, &host, &minute); err != nil {
-				t.Fatal(err)
-			}
-			fx.decoder.Configure(otlp.Options{
-				Translation: config.DefaultOTLPConfig, Senders: senders, Caller: string(caller),
-			})
-			gauge := fmt.Sprintf(`"gauge":{"dataPoints":[{"asInt":1,"timeUnixNano":"%d000000000"}]}`, 60*minute)
-			if err := fx.decode(requestOf(ofHost(string(host), gauge)), true); err != nil {
-				t.Fatal(err)
-			}
-			if fx.decoder.Collision().Points > 0 {
-				reported = append(reported, request)
-			}
+	fx := newFixture(t)
+	points := func(nanosAndValues ...int) string {
+		var all []string
+		for pair := range slices.Chunk(nanosAndValues, 2) {
+			all = append(all, fmt.Sprintf(`{"timeUnixNano":"%d","asInt":%d}`, 1_000_000+pair[0], pair[1]))
 		}
-		if got := strings.Join(reported, " "); got != want {
-			t.Errorf("%s: collisions in %q, want %q", name, got, want)
+		return ofHost("a", `"gauge":{"dataPoints":[`+strings.Join(all, ",")+`]}`)
+	}
+	f := func(name, want string, resources ...string) {
+		t.Helper()
+		err := fx.decode(requestOf(resources...), true)
+		if got := strings.Join(fx.samples, ", "); err != nil || got != want || fx.batch.RejectedUnits() != 0 {
+			t.Errorf("%s: %s, %d rejected, %v; want %s", name, got, fx.batch.RejectedUnits(), err, want)
 		}
 	}
-	f("at the same times", "Xa1 Xb1 Xa2 Xb2 Xa3 Xa4", "Xa2 Xb2 Xa3")
-	f("two replace one", "Xa1 Xa2 Xb3 Xc3 Xb6 Xc6 Xb7", "Xb7")
-	f("the second is behind", "Xa2 Xb1 Xa4 Xb3 Xa6 Xb5", "Xb3 Xa6 Xb5")
-	f("the second is far ahead", "Xa1 Xb3 Xa2 Xb4 Xa3", "Xa3")
-	f("three take turns", "Xa1 Xb2 Xc3 Xa4", "Xa4")
-	f("a restart with late requests", "Xa1 Xb3 Xa1 Xa2 Xb4 Xb20 Xa2 Xb21", "")
-	f("after the first has left", "Xa1 Xb20 Xc21 Xb22", "Xb22")
-	f("another caller", "Xa1 Yb2 Xa3", "")
+	f("one resource", "m 1000 5, m 1001 5, m 1002 7, m 2000 8", points(1, 5, 2, 5, 900_000, 7, 1_000_001, 8))
+	f("several sockets", "m 1000 5, m 1001 6", points(10, 5), points(20, 6))
+	f("with a retry", "m 1000 5, m 1001 6, m 1000 5, m 1001 6", points(10, 5, 20, 6), points(10, 5, 20, 6))
+
+	var crowd []int
+	for i := range 1003 {
+		crowd = append(crowd, i, 1)
+	}
+	if err := fx.decode(requestOf(points(crowd...)), true); err != nil || fx.batch.RejectedUnits() != 3 {
+		t.Errorf("%d of 1,003 points in a millisecond are rejected (%v), want 3", fx.batch.RejectedUnits(), err)
+	}
 }
 
-func TestStartTimesTellSendersApartInAnyOrder(t *testing.T) {
+func TestEqualDeltasOfStatsDAreDistinct(t *testing.T) {
 	t.Parallel()
-	const counter = `"sum":{"aggregationTemporality":2,"isMonotonic":true,`
-	random := rand.New(rand.NewPCG(1, 0))
-	// An export is its start time and its timestamp.
-	f := func(name, kind string, want bool, exports ...[2]int) {
+	fx := newFixture(t)
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	f := func(scope string, want int) {
 		t.Helper()
-		fx := newFixture(t)
-		fx.decoder.Configure(
-			otlp.Options{Translation: config.DefaultOTLPConfig, Senders: &otlp.Senders{}, Deltas: true},
-		)
-		got := false
-		for _, e := range exports {
-			var points []string
-			for _, route := range random.Perm(50) {
-				points = append(points, fmt.Sprintf(`{"asInt":1,"attributes":[{"key":"r","value":{"intValue":%d}}],`+
-					`"startTimeUnixNano":"%d000000000","timeUnixNano":"%d000000000"}`, route, e[0], e[1]))
-			}
-			data := kind + `"dataPoints":[` + strings.Join(points, ",") + `]}`
-			if err := fx.decode(requestOf(ofHost("a", data)), true); err != nil {
+		socket := `{"scopeMetrics":[{"scope":{"name":"` + scope + `"},"metrics":[{"name":"m","sum":{` +
+			`"aggregationTemporality":1,"dataPoints":[{"asInt":5,"timeUnixNano":"2000000000"}]}}]}]}`
+		marks := map[uint64]bool{}
+		for range 2 { // the second is a retry
+			if err := fx.decode(requestOf(socket, socket, socket), true); err != nil {
 				t.Fatal(err)
 			}
-			got = got || fx.decoder.Collision().Points > 0
+			values := fx.others[`m{__temporality__="delta"}`]
+			for ofPoint := range slices.Chunk(values, len(values)/3) {
+				marks[math.Float64bits(ofPoint[len(ofPoint)-1])] = true // its ID
+			}
 		}
-		if got != want {
-			t.Errorf("%s: collision=%v, want %v", name, got, want)
+		if len(marks) != want {
+			t.Errorf("%s: %d IDs, want %d", scope, len(marks), want)
 		}
 	}
-	turns := [][2]int{{1, 60}, {2, 70}, {1, 120}}
-	f("two instances", counter, true, turns...)
-	f("deltas", strings.Replace(counter, "2", "1", 1), false, turns...)
-	f("gauges", `"gauge":{`, false, turns...)
-	f("a restart with a late request", counter, false, [][2]int{{1, 60}, {130, 190}, {1, 120}, {130, 250}}...)
+	f("github.com/open-telemetry/opentelemetry-collector-contrib/receiver/statsdreceiver", 3)
+	f("app", 1)
 }
 
 func TestDeltasAreStoredAsTheyCome(t *testing.T) {

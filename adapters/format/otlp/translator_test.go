@@ -1,6 +1,7 @@
 package otlp_test
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -138,7 +139,12 @@ func TestMapsAsPrometheusDoes(t *testing.T) {
 		got := record(t, func(b *appender.Batch) error {
 			d := otlp.NewDecoder(b)
 			d.Configure(otlp.Options{Translation: settings})
-			return d.Decode(body, false, time.Unix(0, 0)) // Prometheus' default for a missing timestamp
+			return d.Decode(
+				context.Background(),
+				body,
+				false,
+				time.Unix(0, 0),
+			) // Prometheus' default for a missing timestamp
 		})
 		compared += len(want)
 		if diff := cmp.Diff(want, got); diff != "" {

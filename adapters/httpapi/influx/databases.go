@@ -14,7 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// Clients look up their database, organization or bucket before they write. Writes ignore all three, so every name
+// Clients look up their database, organization or bucket before they write. All share one store, so every name
 // exists, and creating one is a no-op.
 const (
 	// defaultName is listed if the client names nothing.

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Config configures an API. All fields but Series are required.
@@ -30,6 +31,8 @@ type Config struct {
 // Ports are the use cases behind the API.
 type Ports struct {
 	Recorder inbound.Recorder
+	Senders  inbound.Senders
+	Features outbound.Features
 	Now      func() time.Time
 }
 
@@ -57,8 +60,8 @@ func (a *API) SetPorts(ports Ports) { a.ports = ports }
 // Routes returns the route table. ready wraps endpoints that need the ports.
 func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 	return routes.Table{
-		"/write":        {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: dialect1},
-		"/api/v2/write": {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: Dialect},
+		"/write":        {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: writeDialect1},
+		"/api/v2/write": {Methods: routes.Post(access.Write, ready(a.postLines)), Dialect: writeDialect},
 		"/query":        {Methods: routes.Get(access.Known, a.query).Post(access.Known, a.query), Dialect: dialect1},
 		"/ping":         {Methods: routes.Get(access.Anyone, a.ping), Open: true, Quiet: true},
 		"/ready":        {Methods: routes.Get(access.Known, a.ready), Dialect: Dialect, Quiet: true, Probe: true},

@@ -1,8 +1,8 @@
 package influx
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -19,30 +20,21 @@ import (
 )
 
 const (
-	// HeaderSkipped reports the string fields that a write skipped, and the samples that share a microsecond with a
-	// later one. It is sent with this capitalization, not Go's canonical one.
+	// HeaderSkipped reports the string fields that a write skipped and, below format level 5, the samples that share a
+	// microsecond with a later one. It is sent with this capitalization, not Go's canonical one.
 	HeaderSkipped = "X-RaftMetrics-Skipped"
 	// skippedBytesMax bounds that header's value.
 	skippedBytesMax = 512
 )
 
-// ignored are parameters that Influx clients send and that have no meaning here.
-var ignored = []string{"db", "rp", "org", "orgID", "bucket", "consistency", "u", "p"}
-
-var (
-	// Dialect is that of InfluxDB's clients. Both versions understand its errors.
-	Dialect = &response.Dialect{Fail: fail}
-	// dialect1 adds what only the routes of 1.x accept.
-	dialect1 = &response.Dialect{Fail: fail, PasswordInQuery: true}
-)
-
-func fail(x *response.Exchange, r *http.Request, e *fault.Error, message string) {
-	x.SendJSON(r, statusOf(e), appendFault(nil, e, message))
+// writeParams are the parameters of a write. Influx clients send those from org on, which have no meaning here.
+var writeParams = []string{
+	"precision", "strings", "timeout", "db", "rp", "bucket", "org", "orgID", "consistency", "u", "p",
 }
 
 // postLines stores samples in Influx line protocol.
 func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]string) error {
-	p, err := params.Parse(r, append([]string{"precision", "strings", "timeout"}, ignored...)...)
+	p, err := params.Parse(r, writeParams...)
 	if err != nil {
 		return err
 	}
@@ -79,6 +71,9 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	if len(req.Observations) > 0 {
 		ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeout(len(req.Observations)))
 		defer cancel()
+		if err := a.ports.Senders.TagDatabase(ctx, databaseOf(p), req.Observations); err != nil {
+			return err
+		}
 		reply, err := a.ports.Recorder.Record(ctx, req)
 		if err != nil {
 			return err
@@ -102,16 +97,15 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	return nil
 }
 
-// partialWrite returns the error for a write with lines or samples that can never be stored. It uses InfluxDB's
-// wording, which makes clients drop them. If nothing was stored, the status is that of the first rejection.
-func partialWrite(first *fault.Error, dropped, stored int) error {
-	kind := fault.Invalid
-	if stored == 0 {
-		kind = first.Kind()
+// databaseOf returns the database of a write as a bucket of InfluxDB 2.x names it, without the default policy.
+func databaseOf(p params.Params) string {
+	bucket, _ := p.Get("bucket")
+	database, _ := p.Get("db")
+	name := cmp.Or(bucket, database)
+	if policy, _ := p.Get("rp"); policy != "" {
+		name += "/" + policy
 	}
-	return first.WithKindAndMessage(kind,
-		fmt.Sprintf("partial write: %s dropped=%d; %s", first.Code(), dropped, first.Message())).
-		WithDetail("stored", stored).WithDetail("not_stored", dropped)
+	return strings.TrimSuffix(strings.TrimSuffix(name, "/autogen"), "/")
 }
 
 func lineOptions(p params.Params) (options lineprotocol.Options, err error) {
@@ -153,8 +147,16 @@ func (a *API) readLines(
 	if bad != nil && !errors.Is(bad, lineprotocol.ErrBadLines) {
 		return req, skipped, admission.ReadFault(bad)
 	}
+	now := metric.Timestamp(a.ports.Now().UnixMicro())
 	if !options.Assumed {
-		if err := options.Precision.Check(req.Observations, metric.Timestamp(a.ports.Now().UnixMicro())); err != nil {
+		if err := options.Precision.Check(req.Observations, now); err != nil {
+			return req, skipped, err
+		}
+	}
+	if skipped.Collisions > 0 && a.ports.Features.Enabled(cluster.KeepTies) {
+		req.Rule = write.KeepTies
+		skipped.Collisions = 0
+		if req.Observations, err = decoder.KeepCollisions(now); err != nil {
 			return req, skipped, err
 		}
 	}
@@ -181,45 +183,4 @@ func formatSkipped(skipped lineprotocol.Skipped) string {
 		b.WriteString([]string{"; ", ", "}[min(i, 1)] + escaped)
 	}
 	return b.String() + cause
-}
-
-// codes are the error codes of InfluxDB 2.x.
-var codes = map[int]string{
-	http.StatusBadRequest:            "invalid",
-	http.StatusUnauthorized:          "unauthorized",
-	http.StatusForbidden:             "forbidden",
-	http.StatusNotFound:              "not found",
-	http.StatusMethodNotAllowed:      "method not allowed",
-	http.StatusConflict:              "conflict",
-	http.StatusRequestEntityTooLarge: "request too large",
-	http.StatusUnsupportedMediaType:  "invalid",
-	http.StatusUnprocessableEntity:   "unprocessable entity",
-	http.StatusServiceUnavailable:    "unavailable",
-}
-
-// statusOf returns the HTTP status that reports e to InfluxDB clients. Telegraf drops samples after any 4xx status, so
-// overload never gets one.
-func statusOf(e *fault.Error) int {
-	if response.IsOverload(e) {
-		return http.StatusServiceUnavailable
-	}
-	return response.StatusOf(e)
-}
-
-// appendFault appends an error that Influx clients understand: 2.x reads code and message, 1.x reads error. The native
-// error code is in reason, and the details are further fields.
-func appendFault(b []byte, e *fault.Error, message string) []byte {
-	code, known := codes[statusOf(e)]
-	if !known {
-		code = "internal error"
-	}
-	b = append(b, `{"code":`...)
-	b = response.AppendText(b, code)
-	b = append(b, `,"message":`...)
-	b = response.AppendText(b, message)
-	b = append(b, `,"error":`...)
-	b = response.AppendText(b, message)
-	b = append(b, `,"reason":`...)
-	b = response.AppendText(b, e.Code())
-	return append(response.AppendDetails(b, e, "code", "message", "error", "reason"), '}')
 }

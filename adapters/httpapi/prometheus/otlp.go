@@ -59,9 +59,9 @@ func (a *API) export(x *response.Exchange, r *http.Request, b *admission.Body, c
 			return nil, admission.ErrTooManyBytes
 		}
 	}
-	w.otlp.Configure(a.otlpOptions(r))
+	w.otlp.Configure(a.otlpOptions())
 	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
-	err := w.otlp.Decode(w.sent.Bytes(), asJSON, a.ports.Now())
+	err := w.otlp.Decode(r.Context(), w.sent.Bytes(), asJSON, a.ports.Now())
 	a.reportStored(w.batch)
 	if err != nil {
 		return nil, err
@@ -77,6 +77,10 @@ func (a *API) export(x *response.Exchange, r *http.Request, b *admission.Body, c
 	if w.otlp.Repaired() {
 		messages = append(messages, `text that is not valid UTF-8 was stored with "?" in place of each invalid byte`)
 	}
+	if key, found := w.otlp.Separated(); found {
+		messages = append(messages, "several senders have shared the series of "+key.String()+
+			", and get further labels from now on; "+otlp.CollisionRemedy)
+	}
 	if collision := w.otlp.Collision(); collision.Points > 0 {
 		a.noteCollision(collision)
 		messages = append(messages, collision.String())
@@ -84,11 +88,10 @@ func (a *API) export(x *response.Exchange, r *http.Request, b *admission.Body, c
 	return otlp.Response(w.batch.RejectedUnits(), strings.Join(messages, ". "), asJSON), nil
 }
 
-func (a *API) otlpOptions(r *http.Request) otlp.Options {
+func (a *API) otlpOptions() otlp.Options {
 	o := otlp.Options{
 		Memory:      a.config.Bodies,
-		Senders:     &a.senders,
-		Caller:      r.Header.Get("Authorization"),
+		Senders:     a.ports.Senders,
 		Translation: config.DefaultOTLPConfig,
 		Deltas:      a.ports.Features.Enabled(cluster.DeltaSeries),
 	}

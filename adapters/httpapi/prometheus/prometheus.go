@@ -13,7 +13,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
-	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
@@ -48,6 +47,7 @@ type Ports struct {
 	Queries   inbound.Queries
 	Rules     inbound.Rules
 	Targets   inbound.Targets
+	Senders   inbound.Senders
 	Features  outbound.Features
 	SenderID  string // of this cluster, see remotewrite.SenderHeader
 	Now       func() time.Time
@@ -65,8 +65,7 @@ type API struct {
 	promql *promql.Engine
 	writes sync.Pool // of *write
 
-	senders otlp.Senders
-	shared  sharedSeries
+	shared sharedSeries
 }
 
 // New returns an API without ports.

@@ -17,7 +17,8 @@ const (
 	sharedShownMax = 10
 )
 
-// sharedSeries has the time of the last collision of OpenTelemetry senders, by their job and instance.
+// sharedSeries has the time of the last collision of OpenTelemetry senders, by their name. It has only those that
+// cannot be separated.
 type sharedSeries struct {
 	sync.Mutex
 	lastAt map[string]time.Time

@@ -78,6 +78,8 @@ const (
 	WorkerAlertsProcedure = "/raftmetrics.worker.v1.Worker/Alerts"
 	// WorkerOutboxProcedure is the fully-qualified name of the Worker's Outbox RPC.
 	WorkerOutboxProcedure = "/raftmetrics.worker.v1.Worker/Outbox"
+	// WorkerObserveSendersProcedure is the fully-qualified name of the Worker's ObserveSenders RPC.
+	WorkerObserveSendersProcedure = "/raftmetrics.worker.v1.Worker/ObserveSenders"
 )
 
 // WorkerClient is a client for the raftmetrics.worker.v1.Worker service.
@@ -127,6 +129,8 @@ type WorkerClient interface {
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
 	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
 	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
+	// ObserveSenders compares OpenTelemetry senders with those that other gateways have passed to the called node.
+	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)
 }
 
 // NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. By default, it
@@ -272,33 +276,40 @@ func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...conn
 			connect.WithSchema(workerMethods.ByName("Outbox")),
 			connect.WithClientOptions(opts...),
 		),
+		observeSenders: connect.NewClient[ObserveSendersRequest, ObserveSendersResponse](
+			httpClient,
+			baseURL+WorkerObserveSendersProcedure,
+			connect.WithSchema(workerMethods.ByName("ObserveSenders")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // workerClient implements WorkerClient.
 type workerClient struct {
-	partials     *connect.Client[PartialsRequest, PartialsResponse]
-	samples      *connect.Client[SamplesRequest, SamplesResponse]
-	planPage     *connect.Client[PlanPageRequest, PlanPageResponse]
-	sweep        *connect.Client[SweepRequest, SweepResponse]
-	latest       *connect.Client[LatestRequest, LatestResponse]
-	listSeries   *connect.Client[ListSeriesRequest, ListSeriesResponse]
-	report       *connect.Client[ReportRequest, ReportResponse]
-	proposeMeta  *connect.Client[ProposeMetaRequest, ProposeMetaResponse]
-	reports      *connect.Client[ReportsRequest, ReportsResponse]
-	shards       *connect.Client[ShardsRequest, ShardsResponse]
-	flush        *connect.Client[FlushRequest, FlushResponse]
-	digest       *connect.Client[DigestRequest, DigestResponse]
-	queries      *connect.Client[QueriesRequest, QueriesResponse]
-	readManifest *connect.Client[ReadManifestRequest, ReadManifestResponse]
-	endQuery     *connect.Client[EndQueryRequest, EndQueryResponse]
-	rules        *connect.Client[RulesRequest, RulesResponse]
-	targets      *connect.Client[TargetsRequest, TargetsResponse]
-	metrics      *connect.Client[MetricsRequest, MetricsResponse]
-	ownership    *connect.Client[OwnershipRequest, OwnershipResponse]
-	testAlert    *connect.Client[TestAlertRequest, TestAlertResponse]
-	alerts       *connect.Client[AlertsRequest, AlertsResponse]
-	outbox       *connect.Client[OutboxRequest, OutboxResponse]
+	partials       *connect.Client[PartialsRequest, PartialsResponse]
+	samples        *connect.Client[SamplesRequest, SamplesResponse]
+	planPage       *connect.Client[PlanPageRequest, PlanPageResponse]
+	sweep          *connect.Client[SweepRequest, SweepResponse]
+	latest         *connect.Client[LatestRequest, LatestResponse]
+	listSeries     *connect.Client[ListSeriesRequest, ListSeriesResponse]
+	report         *connect.Client[ReportRequest, ReportResponse]
+	proposeMeta    *connect.Client[ProposeMetaRequest, ProposeMetaResponse]
+	reports        *connect.Client[ReportsRequest, ReportsResponse]
+	shards         *connect.Client[ShardsRequest, ShardsResponse]
+	flush          *connect.Client[FlushRequest, FlushResponse]
+	digest         *connect.Client[DigestRequest, DigestResponse]
+	queries        *connect.Client[QueriesRequest, QueriesResponse]
+	readManifest   *connect.Client[ReadManifestRequest, ReadManifestResponse]
+	endQuery       *connect.Client[EndQueryRequest, EndQueryResponse]
+	rules          *connect.Client[RulesRequest, RulesResponse]
+	targets        *connect.Client[TargetsRequest, TargetsResponse]
+	metrics        *connect.Client[MetricsRequest, MetricsResponse]
+	ownership      *connect.Client[OwnershipRequest, OwnershipResponse]
+	testAlert      *connect.Client[TestAlertRequest, TestAlertResponse]
+	alerts         *connect.Client[AlertsRequest, AlertsResponse]
+	outbox         *connect.Client[OutboxRequest, OutboxResponse]
+	observeSenders *connect.Client[ObserveSendersRequest, ObserveSendersResponse]
 }
 
 // Partials calls raftmetrics.worker.v1.Worker.Partials.
@@ -495,6 +506,15 @@ func (c *workerClient) Outbox(ctx context.Context, req *OutboxRequest) (*OutboxR
 	return nil, err
 }
 
+// ObserveSenders calls raftmetrics.worker.v1.Worker.ObserveSenders.
+func (c *workerClient) ObserveSenders(ctx context.Context, req *ObserveSendersRequest) (*ObserveSendersResponse, error) {
+	response, err := c.observeSenders.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // WorkerHandler is an implementation of the raftmetrics.worker.v1.Worker service.
 type WorkerHandler interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
@@ -542,6 +562,8 @@ type WorkerHandler interface {
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
 	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
 	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
+	// ObserveSenders compares OpenTelemetry senders with those that other gateways have passed to the called node.
+	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)
 }
 
 // NewWorkerHandler builds an HTTP handler from the service implementation. It returns the path on
@@ -683,6 +705,12 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 		connect.WithSchema(workerMethods.ByName("Outbox")),
 		connect.WithHandlerOptions(opts...),
 	)
+	workerObserveSendersHandler := connect.NewUnaryHandlerSimple(
+		WorkerObserveSendersProcedure,
+		svc.ObserveSenders,
+		connect.WithSchema(workerMethods.ByName("ObserveSenders")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/raftmetrics.worker.v1.Worker/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case WorkerPartialsProcedure:
@@ -729,6 +757,8 @@ func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string,
 			workerAlertsHandler.ServeHTTP(w, r)
 		case WorkerOutboxProcedure:
 			workerOutboxHandler.ServeHTTP(w, r)
+		case WorkerObserveSendersProcedure:
+			workerObserveSendersHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -824,4 +854,8 @@ func (UnimplementedWorkerHandler) Alerts(context.Context, *AlertsRequest) (*Aler
 
 func (UnimplementedWorkerHandler) Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Outbox is not implemented"))
+}
+
+func (UnimplementedWorkerHandler) ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ObserveSenders is not implemented"))
 }

@@ -7001,6 +7001,264 @@ func (x *OutboxRecord) GetData() []byte {
 	return nil
 }
 
+type ObserveSendersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Probes        []*SenderProbe         `protobuf:"bytes,1,rep,name=probes,proto3" json:"probes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObserveSendersRequest) Reset() {
+	*x = ObserveSendersRequest{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObserveSendersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObserveSendersRequest) ProtoMessage() {}
+
+func (x *ObserveSendersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObserveSendersRequest.ProtoReflect.Descriptor instead.
+func (*ObserveSendersRequest) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *ObserveSendersRequest) GetProbes() []*SenderProbe {
+	if x != nil {
+		return x.Probes
+	}
+	return nil
+}
+
+// SenderProbe is sender.Probe.
+type SenderProbe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Series        uint64                 `protobuf:"fixed64,1,opt,name=series,proto3" json:"series,omitempty"`
+	Attributes    uint64                 `protobuf:"fixed64,2,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	StartNanos    int64                  `protobuf:"varint,3,opt,name=start_nanos,json=startNanos,proto3" json:"start_nanos,omitempty"`
+	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
+	Total         float64                `protobuf:"fixed64,5,opt,name=total,proto3" json:"total,omitempty"`
+	Applied       uint32                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
+	HasId         bool                   `protobuf:"varint,7,opt,name=has_id,json=hasId,proto3" json:"has_id,omitempty"`
+	IsProcess     bool                   `protobuf:"varint,8,opt,name=is_process,json=isProcess,proto3" json:"is_process,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SenderProbe) Reset() {
+	*x = SenderProbe{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SenderProbe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SenderProbe) ProtoMessage() {}
+
+func (x *SenderProbe) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SenderProbe.ProtoReflect.Descriptor instead.
+func (*SenderProbe) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *SenderProbe) GetSeries() uint64 {
+	if x != nil {
+		return x.Series
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetAttributes() uint64 {
+	if x != nil {
+		return x.Attributes
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetStartNanos() int64 {
+	if x != nil {
+		return x.StartNanos
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetTotal() float64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetApplied() uint32 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetHasId() bool {
+	if x != nil {
+		return x.HasId
+	}
+	return false
+}
+
+func (x *SenderProbe) GetIsProcess() bool {
+	if x != nil {
+		return x.IsProcess
+	}
+	return false
+}
+
+type ObserveSendersResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Verdicts      []*SenderVerdict       `protobuf:"bytes,1,rep,name=verdicts,proto3" json:"verdicts,omitempty"` // one for each probe
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObserveSendersResponse) Reset() {
+	*x = ObserveSendersResponse{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObserveSendersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObserveSendersResponse) ProtoMessage() {}
+
+func (x *ObserveSendersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObserveSendersResponse.ProtoReflect.Descriptor instead.
+func (*ObserveSendersResponse) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *ObserveSendersResponse) GetVerdicts() []*SenderVerdict {
+	if x != nil {
+		return x.Verdicts
+	}
+	return nil
+}
+
+// SenderVerdict is sender.Verdict.
+type SenderVerdict struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	IsKnown       bool                   `protobuf:"varint,1,opt,name=is_known,json=isKnown,proto3" json:"is_known,omitempty"`
+	IsShared      bool                   `protobuf:"varint,2,opt,name=is_shared,json=isShared,proto3" json:"is_shared,omitempty"`
+	SharedFrom    int64                  `protobuf:"varint,3,opt,name=shared_from,json=sharedFrom,proto3" json:"shared_from,omitempty"`
+	Needs         uint32                 `protobuf:"varint,4,opt,name=needs,proto3" json:"needs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SenderVerdict) Reset() {
+	*x = SenderVerdict{}
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SenderVerdict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SenderVerdict) ProtoMessage() {}
+
+func (x *SenderVerdict) ProtoReflect() protoreflect.Message {
+	mi := &file_adapters_rpc_workerpb_worker_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SenderVerdict.ProtoReflect.Descriptor instead.
+func (*SenderVerdict) Descriptor() ([]byte, []int) {
+	return file_adapters_rpc_workerpb_worker_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *SenderVerdict) GetIsKnown() bool {
+	if x != nil {
+		return x.IsKnown
+	}
+	return false
+}
+
+func (x *SenderVerdict) GetIsShared() bool {
+	if x != nil {
+		return x.IsShared
+	}
+	return false
+}
+
+func (x *SenderVerdict) GetSharedFrom() int64 {
+	if x != nil {
+		return x.SharedFrom
+	}
+	return 0
+}
+
+func (x *SenderVerdict) GetNeeds() uint32 {
+	if x != nil {
+		return x.Needs
+	}
+	return 0
+}
+
 var File_adapters_rpc_workerpb_worker_proto protoreflect.FileDescriptor
 
 const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
@@ -7656,11 +7914,34 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x04R\x05until\x12$\n" +
 	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data*S\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"S\n" +
+	"\x15ObserveSendersRequest\x12:\n" +
+	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\xdc\x01\n" +
+	"\vSenderProbe\x12\x16\n" +
+	"\x06series\x18\x01 \x01(\x06R\x06series\x12\x1e\n" +
+	"\n" +
+	"attributes\x18\x02 \x01(\x06R\n" +
+	"attributes\x12\x1f\n" +
+	"\vstart_nanos\x18\x03 \x01(\x03R\n" +
+	"startNanos\x12\x0e\n" +
+	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x14\n" +
+	"\x05total\x18\x05 \x01(\x01R\x05total\x12\x18\n" +
+	"\aapplied\x18\x06 \x01(\rR\aapplied\x12\x15\n" +
+	"\x06has_id\x18\a \x01(\bR\x05hasId\x12\x1d\n" +
+	"\n" +
+	"is_process\x18\b \x01(\bR\tisProcess\"Z\n" +
+	"\x16ObserveSendersResponse\x12@\n" +
+	"\bverdicts\x18\x01 \x03(\v2$.raftmetrics.worker.v1.SenderVerdictR\bverdicts\"~\n" +
+	"\rSenderVerdict\x12\x19\n" +
+	"\bis_known\x18\x01 \x01(\bR\aisKnown\x12\x1b\n" +
+	"\tis_shared\x18\x02 \x01(\bR\bisShared\x12\x1f\n" +
+	"\vshared_from\x18\x03 \x01(\x03R\n" +
+	"sharedFrom\x12\x14\n" +
+	"\x05needs\x18\x04 \x01(\rR\x05needs*S\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_NOT_PROPOSED\x10\x01\x12\x15\n" +
-	"\x11OUTCOME_AMBIGUOUS\x10\x022\xdb\x0f\n" +
+	"\x11OUTCOME_AMBIGUOUS\x10\x022\xca\x10\n" +
 	"\x06Worker\x12[\n" +
 	"\bPartials\x12&.raftmetrics.worker.v1.PartialsRequest\x1a'.raftmetrics.worker.v1.PartialsResponse\x12Z\n" +
 	"\aSamples\x12%.raftmetrics.worker.v1.SamplesRequest\x1a&.raftmetrics.worker.v1.SamplesResponse0\x01\x12[\n" +
@@ -7684,7 +7965,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\tOwnership\x12'.raftmetrics.worker.v1.OwnershipRequest\x1a(.raftmetrics.worker.v1.OwnershipResponse\x12^\n" +
 	"\tTestAlert\x12'.raftmetrics.worker.v1.TestAlertRequest\x1a(.raftmetrics.worker.v1.TestAlertResponse\x12U\n" +
 	"\x06Alerts\x12$.raftmetrics.worker.v1.AlertsRequest\x1a%.raftmetrics.worker.v1.AlertsResponse\x12U\n" +
-	"\x06Outbox\x12$.raftmetrics.worker.v1.OutboxRequest\x1a%.raftmetrics.worker.v1.OutboxResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
+	"\x06Outbox\x12$.raftmetrics.worker.v1.OutboxRequest\x1a%.raftmetrics.worker.v1.OutboxResponse\x12m\n" +
+	"\x0eObserveSenders\x12,.raftmetrics.worker.v1.ObserveSendersRequest\x1a-.raftmetrics.worker.v1.ObserveSendersResponseB:Z8github.com/raftmetrics/raftmetrics/adapters/rpc/workerpbb\x06proto3"
 
 var (
 	file_adapters_rpc_workerpb_worker_proto_rawDescOnce sync.Once
@@ -7699,115 +7981,119 @@ func file_adapters_rpc_workerpb_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_adapters_rpc_workerpb_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 106)
+var file_adapters_rpc_workerpb_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
 var file_adapters_rpc_workerpb_worker_proto_goTypes = []any{
-	(Outcome)(0),                 // 0: raftmetrics.worker.v1.Outcome
-	(*Fault)(nil),                // 1: raftmetrics.worker.v1.Fault
-	(*FaultDetail)(nil),          // 2: raftmetrics.worker.v1.FaultDetail
-	(*Read)(nil),                 // 3: raftmetrics.worker.v1.Read
-	(*ArchiveView)(nil),          // 4: raftmetrics.worker.v1.ArchiveView
-	(*ViewVersion)(nil),          // 5: raftmetrics.worker.v1.ViewVersion
-	(*ReadManifestRequest)(nil),  // 6: raftmetrics.worker.v1.ReadManifestRequest
-	(*ReadManifestResponse)(nil), // 7: raftmetrics.worker.v1.ReadManifestResponse
-	(*ViewCutoffs)(nil),          // 8: raftmetrics.worker.v1.ViewCutoffs
-	(*Matcher)(nil),              // 9: raftmetrics.worker.v1.Matcher
-	(*Query)(nil),                // 10: raftmetrics.worker.v1.Query
-	(*WindowOffset)(nil),         // 11: raftmetrics.worker.v1.WindowOffset
-	(*Hold)(nil),                 // 12: raftmetrics.worker.v1.Hold
-	(*Calendar)(nil),             // 13: raftmetrics.worker.v1.Calendar
-	(*Narrowing)(nil),            // 14: raftmetrics.worker.v1.Narrowing
-	(*PartialsRequest)(nil),      // 15: raftmetrics.worker.v1.PartialsRequest
-	(*PartialsResponse)(nil),     // 16: raftmetrics.worker.v1.PartialsResponse
-	(*Table)(nil),                // 17: raftmetrics.worker.v1.Table
-	(*Timelines)(nil),            // 18: raftmetrics.worker.v1.Timelines
-	(*Edge)(nil),                 // 19: raftmetrics.worker.v1.Edge
-	(*Holding)(nil),              // 20: raftmetrics.worker.v1.Holding
-	(*Details)(nil),              // 21: raftmetrics.worker.v1.Details
-	(*Selector)(nil),             // 22: raftmetrics.worker.v1.Selector
-	(*SamplesRequest)(nil),       // 23: raftmetrics.worker.v1.SamplesRequest
-	(*PlanPageRequest)(nil),      // 24: raftmetrics.worker.v1.PlanPageRequest
-	(*PlanPageResponse)(nil),     // 25: raftmetrics.worker.v1.PlanPageResponse
-	(*SamplesResponse)(nil),      // 26: raftmetrics.worker.v1.SamplesResponse
-	(*SampleSeries)(nil),         // 27: raftmetrics.worker.v1.SampleSeries
-	(*SampleColumn)(nil),         // 28: raftmetrics.worker.v1.SampleColumn
-	(*SweepRequest)(nil),         // 29: raftmetrics.worker.v1.SweepRequest
-	(*SweepPart)(nil),            // 30: raftmetrics.worker.v1.SweepPart
-	(*SweepResponse)(nil),        // 31: raftmetrics.worker.v1.SweepResponse
-	(*SweepTable)(nil),           // 32: raftmetrics.worker.v1.SweepTable
-	(*SweepGroup)(nil),           // 33: raftmetrics.worker.v1.SweepGroup
-	(*ListSeriesRequest)(nil),    // 34: raftmetrics.worker.v1.ListSeriesRequest
-	(*ListSeriesResponse)(nil),   // 35: raftmetrics.worker.v1.ListSeriesResponse
-	(*LatestRequest)(nil),        // 36: raftmetrics.worker.v1.LatestRequest
-	(*LatestResponse)(nil),       // 37: raftmetrics.worker.v1.LatestResponse
-	(*Sample)(nil),               // 38: raftmetrics.worker.v1.Sample
-	(*ShardStatus)(nil),          // 39: raftmetrics.worker.v1.ShardStatus
-	(*ReportRequest)(nil),        // 40: raftmetrics.worker.v1.ReportRequest
-	(*Upkeep)(nil),               // 41: raftmetrics.worker.v1.Upkeep
-	(*Relocation)(nil),           // 42: raftmetrics.worker.v1.Relocation
-	(*CorruptReplica)(nil),       // 43: raftmetrics.worker.v1.CorruptReplica
-	(*SettledGroup)(nil),         // 44: raftmetrics.worker.v1.SettledGroup
-	(*ReportResponse)(nil),       // 45: raftmetrics.worker.v1.ReportResponse
-	(*ProposeMetaRequest)(nil),   // 46: raftmetrics.worker.v1.ProposeMetaRequest
-	(*ProposeMetaResponse)(nil),  // 47: raftmetrics.worker.v1.ProposeMetaResponse
-	(*ReportsRequest)(nil),       // 48: raftmetrics.worker.v1.ReportsRequest
-	(*ReportsResponse)(nil),      // 49: raftmetrics.worker.v1.ReportsResponse
-	(*HeardReport)(nil),          // 50: raftmetrics.worker.v1.HeardReport
-	(*ShardsRequest)(nil),        // 51: raftmetrics.worker.v1.ShardsRequest
-	(*ShardsResponse)(nil),       // 52: raftmetrics.worker.v1.ShardsResponse
-	(*FlushRequest)(nil),         // 53: raftmetrics.worker.v1.FlushRequest
-	(*FlushResponse)(nil),        // 54: raftmetrics.worker.v1.FlushResponse
-	(*DigestRequest)(nil),        // 55: raftmetrics.worker.v1.DigestRequest
-	(*DigestResponse)(nil),       // 56: raftmetrics.worker.v1.DigestResponse
-	(*DayDigest)(nil),            // 57: raftmetrics.worker.v1.DayDigest
-	(*QueriesRequest)(nil),       // 58: raftmetrics.worker.v1.QueriesRequest
-	(*QueriesResponse)(nil),      // 59: raftmetrics.worker.v1.QueriesResponse
-	(*WatchedQuery)(nil),         // 60: raftmetrics.worker.v1.WatchedQuery
-	(*QueryTotal)(nil),           // 61: raftmetrics.worker.v1.QueryTotal
-	(*EndQueryRequest)(nil),      // 62: raftmetrics.worker.v1.EndQueryRequest
-	(*EndQueryResponse)(nil),     // 63: raftmetrics.worker.v1.EndQueryResponse
-	(*RulesRequest)(nil),         // 64: raftmetrics.worker.v1.RulesRequest
-	(*RulesResponse)(nil),        // 65: raftmetrics.worker.v1.RulesResponse
-	(*RuleGroup)(nil),            // 66: raftmetrics.worker.v1.RuleGroup
-	(*Rule)(nil),                 // 67: raftmetrics.worker.v1.Rule
-	(*Alert)(nil),                // 68: raftmetrics.worker.v1.Alert
-	(*TargetsRequest)(nil),       // 69: raftmetrics.worker.v1.TargetsRequest
-	(*TargetsResponse)(nil),      // 70: raftmetrics.worker.v1.TargetsResponse
-	(*Destination)(nil),          // 71: raftmetrics.worker.v1.Destination
-	(*SendingLoss)(nil),          // 72: raftmetrics.worker.v1.SendingLoss
-	(*Target)(nil),               // 73: raftmetrics.worker.v1.Target
-	(*DroppedTarget)(nil),        // 74: raftmetrics.worker.v1.DroppedTarget
-	(*OwnershipRequest)(nil),     // 75: raftmetrics.worker.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),    // 76: raftmetrics.worker.v1.OwnershipResponse
-	(*OwnershipReport)(nil),      // 77: raftmetrics.worker.v1.OwnershipReport
-	(*LateStep)(nil),             // 78: raftmetrics.worker.v1.LateStep
-	(*ConfigFailure)(nil),        // 79: raftmetrics.worker.v1.ConfigFailure
-	(*TaskIDs)(nil),              // 80: raftmetrics.worker.v1.TaskIDs
-	(*TestAlertRequest)(nil),     // 81: raftmetrics.worker.v1.TestAlertRequest
-	(*TestAlertResponse)(nil),    // 82: raftmetrics.worker.v1.TestAlertResponse
-	(*TestAlertResult)(nil),      // 83: raftmetrics.worker.v1.TestAlertResult
-	(*MetricsRequest)(nil),       // 84: raftmetrics.worker.v1.MetricsRequest
-	(*MetricsResponse)(nil),      // 85: raftmetrics.worker.v1.MetricsResponse
-	(*AlertsRequest)(nil),        // 86: raftmetrics.worker.v1.AlertsRequest
-	(*AlertsResponse)(nil),       // 87: raftmetrics.worker.v1.AlertsResponse
-	(*AlertSnapshot)(nil),        // 88: raftmetrics.worker.v1.AlertSnapshot
-	(*RoutedAlert)(nil),          // 89: raftmetrics.worker.v1.RoutedAlert
-	(*OutboxRequest)(nil),        // 90: raftmetrics.worker.v1.OutboxRequest
-	(*OutboxResponse)(nil),       // 91: raftmetrics.worker.v1.OutboxResponse
-	(*OutboxRecord)(nil),         // 92: raftmetrics.worker.v1.OutboxRecord
-	nil,                          // 93: raftmetrics.worker.v1.Rule.LabelsEntry
-	nil,                          // 94: raftmetrics.worker.v1.Rule.AnnotationsEntry
-	nil,                          // 95: raftmetrics.worker.v1.Alert.LabelsEntry
-	nil,                          // 96: raftmetrics.worker.v1.Alert.AnnotationsEntry
-	nil,                          // 97: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	nil,                          // 98: raftmetrics.worker.v1.Target.LabelsEntry
-	nil,                          // 99: raftmetrics.worker.v1.Target.DiscoveredEntry
-	nil,                          // 100: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	nil,                          // 101: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	nil,                          // 102: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	nil,                          // 103: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	nil,                          // 104: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	nil,                          // 105: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	nil,                          // 106: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	(Outcome)(0),                   // 0: raftmetrics.worker.v1.Outcome
+	(*Fault)(nil),                  // 1: raftmetrics.worker.v1.Fault
+	(*FaultDetail)(nil),            // 2: raftmetrics.worker.v1.FaultDetail
+	(*Read)(nil),                   // 3: raftmetrics.worker.v1.Read
+	(*ArchiveView)(nil),            // 4: raftmetrics.worker.v1.ArchiveView
+	(*ViewVersion)(nil),            // 5: raftmetrics.worker.v1.ViewVersion
+	(*ReadManifestRequest)(nil),    // 6: raftmetrics.worker.v1.ReadManifestRequest
+	(*ReadManifestResponse)(nil),   // 7: raftmetrics.worker.v1.ReadManifestResponse
+	(*ViewCutoffs)(nil),            // 8: raftmetrics.worker.v1.ViewCutoffs
+	(*Matcher)(nil),                // 9: raftmetrics.worker.v1.Matcher
+	(*Query)(nil),                  // 10: raftmetrics.worker.v1.Query
+	(*WindowOffset)(nil),           // 11: raftmetrics.worker.v1.WindowOffset
+	(*Hold)(nil),                   // 12: raftmetrics.worker.v1.Hold
+	(*Calendar)(nil),               // 13: raftmetrics.worker.v1.Calendar
+	(*Narrowing)(nil),              // 14: raftmetrics.worker.v1.Narrowing
+	(*PartialsRequest)(nil),        // 15: raftmetrics.worker.v1.PartialsRequest
+	(*PartialsResponse)(nil),       // 16: raftmetrics.worker.v1.PartialsResponse
+	(*Table)(nil),                  // 17: raftmetrics.worker.v1.Table
+	(*Timelines)(nil),              // 18: raftmetrics.worker.v1.Timelines
+	(*Edge)(nil),                   // 19: raftmetrics.worker.v1.Edge
+	(*Holding)(nil),                // 20: raftmetrics.worker.v1.Holding
+	(*Details)(nil),                // 21: raftmetrics.worker.v1.Details
+	(*Selector)(nil),               // 22: raftmetrics.worker.v1.Selector
+	(*SamplesRequest)(nil),         // 23: raftmetrics.worker.v1.SamplesRequest
+	(*PlanPageRequest)(nil),        // 24: raftmetrics.worker.v1.PlanPageRequest
+	(*PlanPageResponse)(nil),       // 25: raftmetrics.worker.v1.PlanPageResponse
+	(*SamplesResponse)(nil),        // 26: raftmetrics.worker.v1.SamplesResponse
+	(*SampleSeries)(nil),           // 27: raftmetrics.worker.v1.SampleSeries
+	(*SampleColumn)(nil),           // 28: raftmetrics.worker.v1.SampleColumn
+	(*SweepRequest)(nil),           // 29: raftmetrics.worker.v1.SweepRequest
+	(*SweepPart)(nil),              // 30: raftmetrics.worker.v1.SweepPart
+	(*SweepResponse)(nil),          // 31: raftmetrics.worker.v1.SweepResponse
+	(*SweepTable)(nil),             // 32: raftmetrics.worker.v1.SweepTable
+	(*SweepGroup)(nil),             // 33: raftmetrics.worker.v1.SweepGroup
+	(*ListSeriesRequest)(nil),      // 34: raftmetrics.worker.v1.ListSeriesRequest
+	(*ListSeriesResponse)(nil),     // 35: raftmetrics.worker.v1.ListSeriesResponse
+	(*LatestRequest)(nil),          // 36: raftmetrics.worker.v1.LatestRequest
+	(*LatestResponse)(nil),         // 37: raftmetrics.worker.v1.LatestResponse
+	(*Sample)(nil),                 // 38: raftmetrics.worker.v1.Sample
+	(*ShardStatus)(nil),            // 39: raftmetrics.worker.v1.ShardStatus
+	(*ReportRequest)(nil),          // 40: raftmetrics.worker.v1.ReportRequest
+	(*Upkeep)(nil),                 // 41: raftmetrics.worker.v1.Upkeep
+	(*Relocation)(nil),             // 42: raftmetrics.worker.v1.Relocation
+	(*CorruptReplica)(nil),         // 43: raftmetrics.worker.v1.CorruptReplica
+	(*SettledGroup)(nil),           // 44: raftmetrics.worker.v1.SettledGroup
+	(*ReportResponse)(nil),         // 45: raftmetrics.worker.v1.ReportResponse
+	(*ProposeMetaRequest)(nil),     // 46: raftmetrics.worker.v1.ProposeMetaRequest
+	(*ProposeMetaResponse)(nil),    // 47: raftmetrics.worker.v1.ProposeMetaResponse
+	(*ReportsRequest)(nil),         // 48: raftmetrics.worker.v1.ReportsRequest
+	(*ReportsResponse)(nil),        // 49: raftmetrics.worker.v1.ReportsResponse
+	(*HeardReport)(nil),            // 50: raftmetrics.worker.v1.HeardReport
+	(*ShardsRequest)(nil),          // 51: raftmetrics.worker.v1.ShardsRequest
+	(*ShardsResponse)(nil),         // 52: raftmetrics.worker.v1.ShardsResponse
+	(*FlushRequest)(nil),           // 53: raftmetrics.worker.v1.FlushRequest
+	(*FlushResponse)(nil),          // 54: raftmetrics.worker.v1.FlushResponse
+	(*DigestRequest)(nil),          // 55: raftmetrics.worker.v1.DigestRequest
+	(*DigestResponse)(nil),         // 56: raftmetrics.worker.v1.DigestResponse
+	(*DayDigest)(nil),              // 57: raftmetrics.worker.v1.DayDigest
+	(*QueriesRequest)(nil),         // 58: raftmetrics.worker.v1.QueriesRequest
+	(*QueriesResponse)(nil),        // 59: raftmetrics.worker.v1.QueriesResponse
+	(*WatchedQuery)(nil),           // 60: raftmetrics.worker.v1.WatchedQuery
+	(*QueryTotal)(nil),             // 61: raftmetrics.worker.v1.QueryTotal
+	(*EndQueryRequest)(nil),        // 62: raftmetrics.worker.v1.EndQueryRequest
+	(*EndQueryResponse)(nil),       // 63: raftmetrics.worker.v1.EndQueryResponse
+	(*RulesRequest)(nil),           // 64: raftmetrics.worker.v1.RulesRequest
+	(*RulesResponse)(nil),          // 65: raftmetrics.worker.v1.RulesResponse
+	(*RuleGroup)(nil),              // 66: raftmetrics.worker.v1.RuleGroup
+	(*Rule)(nil),                   // 67: raftmetrics.worker.v1.Rule
+	(*Alert)(nil),                  // 68: raftmetrics.worker.v1.Alert
+	(*TargetsRequest)(nil),         // 69: raftmetrics.worker.v1.TargetsRequest
+	(*TargetsResponse)(nil),        // 70: raftmetrics.worker.v1.TargetsResponse
+	(*Destination)(nil),            // 71: raftmetrics.worker.v1.Destination
+	(*SendingLoss)(nil),            // 72: raftmetrics.worker.v1.SendingLoss
+	(*Target)(nil),                 // 73: raftmetrics.worker.v1.Target
+	(*DroppedTarget)(nil),          // 74: raftmetrics.worker.v1.DroppedTarget
+	(*OwnershipRequest)(nil),       // 75: raftmetrics.worker.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),      // 76: raftmetrics.worker.v1.OwnershipResponse
+	(*OwnershipReport)(nil),        // 77: raftmetrics.worker.v1.OwnershipReport
+	(*LateStep)(nil),               // 78: raftmetrics.worker.v1.LateStep
+	(*ConfigFailure)(nil),          // 79: raftmetrics.worker.v1.ConfigFailure
+	(*TaskIDs)(nil),                // 80: raftmetrics.worker.v1.TaskIDs
+	(*TestAlertRequest)(nil),       // 81: raftmetrics.worker.v1.TestAlertRequest
+	(*TestAlertResponse)(nil),      // 82: raftmetrics.worker.v1.TestAlertResponse
+	(*TestAlertResult)(nil),        // 83: raftmetrics.worker.v1.TestAlertResult
+	(*MetricsRequest)(nil),         // 84: raftmetrics.worker.v1.MetricsRequest
+	(*MetricsResponse)(nil),        // 85: raftmetrics.worker.v1.MetricsResponse
+	(*AlertsRequest)(nil),          // 86: raftmetrics.worker.v1.AlertsRequest
+	(*AlertsResponse)(nil),         // 87: raftmetrics.worker.v1.AlertsResponse
+	(*AlertSnapshot)(nil),          // 88: raftmetrics.worker.v1.AlertSnapshot
+	(*RoutedAlert)(nil),            // 89: raftmetrics.worker.v1.RoutedAlert
+	(*OutboxRequest)(nil),          // 90: raftmetrics.worker.v1.OutboxRequest
+	(*OutboxResponse)(nil),         // 91: raftmetrics.worker.v1.OutboxResponse
+	(*OutboxRecord)(nil),           // 92: raftmetrics.worker.v1.OutboxRecord
+	(*ObserveSendersRequest)(nil),  // 93: raftmetrics.worker.v1.ObserveSendersRequest
+	(*SenderProbe)(nil),            // 94: raftmetrics.worker.v1.SenderProbe
+	(*ObserveSendersResponse)(nil), // 95: raftmetrics.worker.v1.ObserveSendersResponse
+	(*SenderVerdict)(nil),          // 96: raftmetrics.worker.v1.SenderVerdict
+	nil,                            // 97: raftmetrics.worker.v1.Rule.LabelsEntry
+	nil,                            // 98: raftmetrics.worker.v1.Rule.AnnotationsEntry
+	nil,                            // 99: raftmetrics.worker.v1.Alert.LabelsEntry
+	nil,                            // 100: raftmetrics.worker.v1.Alert.AnnotationsEntry
+	nil,                            // 101: raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	nil,                            // 102: raftmetrics.worker.v1.Target.LabelsEntry
+	nil,                            // 103: raftmetrics.worker.v1.Target.DiscoveredEntry
+	nil,                            // 104: raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	nil,                            // 105: raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	nil,                            // 106: raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	nil,                            // 107: raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	nil,                            // 108: raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	nil,                            // 109: raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	nil,                            // 110: raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 }
 var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	2,   // 0: raftmetrics.worker.v1.Fault.details:type_name -> raftmetrics.worker.v1.FaultDetail
@@ -7863,84 +8149,88 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	61,  // 50: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
 	66,  // 51: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
 	67,  // 52: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	93,  // 53: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	94,  // 54: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	97,  // 53: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	98,  // 54: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
 	68,  // 55: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	95,  // 56: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	96,  // 57: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	99,  // 56: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	100, // 57: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
 	73,  // 58: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
 	74,  // 59: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	97,  // 60: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	101, // 60: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
 	71,  // 61: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
 	72,  // 62: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	98,  // 63: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	99,  // 64: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	100, // 65: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	102, // 63: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	103, // 64: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	104, // 65: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
 	77,  // 66: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	101, // 67: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	105, // 67: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
 	80,  // 68: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	102, // 69: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	106, // 69: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
 	79,  // 70: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	103, // 71: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	107, // 71: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
 	78,  // 72: raftmetrics.worker.v1.OwnershipReport.steps:type_name -> raftmetrics.worker.v1.LateStep
 	72,  // 73: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
 	83,  // 74: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
 	1,   // 75: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
 	88,  // 76: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
 	89,  // 77: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	104, // 78: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	105, // 79: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	106, // 80: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	108, // 78: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	109, // 79: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	110, // 80: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
 	92,  // 81: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
-	15,  // 82: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	23,  // 83: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	24,  // 84: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	29,  // 85: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	36,  // 86: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	34,  // 87: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	40,  // 88: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	46,  // 89: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	48,  // 90: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	51,  // 91: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	53,  // 92: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	55,  // 93: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	58,  // 94: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,   // 95: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	62,  // 96: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	64,  // 97: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	69,  // 98: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	84,  // 99: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	75,  // 100: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	81,  // 101: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	86,  // 102: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	90,  // 103: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
-	16,  // 104: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	26,  // 105: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	25,  // 106: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	31,  // 107: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	37,  // 108: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	35,  // 109: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	45,  // 110: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	47,  // 111: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	49,  // 112: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	52,  // 113: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	54,  // 114: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	56,  // 115: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	59,  // 116: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,   // 117: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	63,  // 118: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	65,  // 119: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	70,  // 120: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	85,  // 121: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	76,  // 122: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	82,  // 123: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	87,  // 124: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	91,  // 125: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
-	104, // [104:126] is the sub-list for method output_type
-	82,  // [82:104] is the sub-list for method input_type
-	82,  // [82:82] is the sub-list for extension type_name
-	82,  // [82:82] is the sub-list for extension extendee
-	0,   // [0:82] is the sub-list for field type_name
+	94,  // 82: raftmetrics.worker.v1.ObserveSendersRequest.probes:type_name -> raftmetrics.worker.v1.SenderProbe
+	96,  // 83: raftmetrics.worker.v1.ObserveSendersResponse.verdicts:type_name -> raftmetrics.worker.v1.SenderVerdict
+	15,  // 84: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	23,  // 85: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	24,  // 86: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	29,  // 87: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	36,  // 88: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	34,  // 89: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	40,  // 90: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	46,  // 91: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	48,  // 92: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	51,  // 93: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	53,  // 94: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	55,  // 95: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	58,  // 96: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,   // 97: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	62,  // 98: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	64,  // 99: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	69,  // 100: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	84,  // 101: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	75,  // 102: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	81,  // 103: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	86,  // 104: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	90,  // 105: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
+	93,  // 106: raftmetrics.worker.v1.Worker.ObserveSenders:input_type -> raftmetrics.worker.v1.ObserveSendersRequest
+	16,  // 107: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	26,  // 108: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25,  // 109: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	31,  // 110: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	37,  // 111: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	35,  // 112: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	45,  // 113: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	47,  // 114: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	49,  // 115: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	52,  // 116: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	54,  // 117: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	56,  // 118: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	59,  // 119: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,   // 120: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	63,  // 121: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	65,  // 122: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	70,  // 123: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	85,  // 124: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	76,  // 125: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	82,  // 126: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	87,  // 127: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	91,  // 128: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
+	95,  // 129: raftmetrics.worker.v1.Worker.ObserveSenders:output_type -> raftmetrics.worker.v1.ObserveSendersResponse
+	107, // [107:130] is the sub-list for method output_type
+	84,  // [84:107] is the sub-list for method input_type
+	84,  // [84:84] is the sub-list for extension type_name
+	84,  // [84:84] is the sub-list for extension extendee
+	0,   // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }
@@ -7958,7 +8248,7 @@ func file_adapters_rpc_workerpb_worker_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_adapters_rpc_workerpb_worker_proto_rawDesc), len(file_adapters_rpc_workerpb_worker_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   106,
+			NumMessages:   110,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

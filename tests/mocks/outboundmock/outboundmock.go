@@ -29,6 +29,7 @@ import (
 	reads "github.com/raftmetrics/raftmetrics/domain/query/reads"
 	running "github.com/raftmetrics/raftmetrics/domain/query/running"
 	rangefunc "github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	sender "github.com/raftmetrics/raftmetrics/domain/sender"
 	shard "github.com/raftmetrics/raftmetrics/domain/shard"
 	target "github.com/raftmetrics/raftmetrics/domain/target"
 	outbound "github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -2749,6 +2750,45 @@ func (c *MockNodeMetricsCall) Do(f func(context.Context) ([]byte, error)) *MockN
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
 func (c *MockNodeMetricsCall) DoAndReturn(f func(context.Context) ([]byte, error)) *MockNodeMetricsCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
+// ObserveSenders mocks base method.
+func (m *MockNode) ObserveSenders(ctx context.Context, probes []sender.Probe) ([]sender.Verdict, error) {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "ObserveSenders", ctx, probes)
+	ret0, _ := ret[0].([]sender.Verdict)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
+}
+
+// ObserveSenders indicates an expected call of ObserveSenders.
+func (mr *MockNodeMockRecorder) ObserveSenders(ctx, probes any) *MockNodeObserveSendersCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "ObserveSenders", reflect.TypeOf((*MockNode)(nil).ObserveSenders), ctx, probes)
+	return &MockNodeObserveSendersCall{Call: call}
+}
+
+// MockNodeObserveSendersCall wrap *gomock.Call
+type MockNodeObserveSendersCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockNodeObserveSendersCall) Return(arg0 []sender.Verdict, arg1 error) *MockNodeObserveSendersCall {
+	c.Call = c.Call.Return(arg0, arg1)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockNodeObserveSendersCall) Do(f func(context.Context, []sender.Probe) ([]sender.Verdict, error)) *MockNodeObserveSendersCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockNodeObserveSendersCall) DoAndReturn(f func(context.Context, []sender.Probe) ([]sender.Verdict, error)) *MockNodeObserveSendersCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

@@ -1,0 +1,153 @@
+package otlp
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/bits"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// probesPerResource is how many series of a resource are compared with those of other senders. All would cost too much,
+// and one may be missing from the other sender.
+const probesPerResource = 4
+
+// probes selects the data points by which senders are compared: in each class of series, the one with the lowest rank.
+// The rank is a hash of the series, so senders with the same series have the same probes, whatever the order of their
+// points.
+type probes struct {
+	lowest   [probesPerResource]candidate // of the current sender
+	awaiting *candidate                   // the current data point, until its series is known
+	selected []inbound.SenderProbe
+}
+
+type candidate struct {
+	inbound.SenderProbe
+	name string // "" without a data point
+	rank uint64
+}
+
+// offerProbe makes the current data point a probe if it has the lowest rank so far. Counters go first, and then other
+// points with a start time, since they tell more about their senders.
+func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
+	const kindShift = 62
+	rank := xxhash.Sum64String(name)
+	for _, l := range d.labels {
+		rank = bits.RotateLeft64(rank, 1) ^ xxhash.Sum64String(l.value) // cheaper than seriesHash
+	}
+	rank >>= 64 - kindShift
+	switch {
+	case arrived.start == 0:
+		rank |= 2 << kindShift
+	case !d.isCounter:
+		rank |= 1 << kindShift
+	}
+	lowest := &d.probes.lowest[rank%probesPerResource]
+	if lowest.name != "" && rank >= lowest.rank {
+		return
+	}
+	probe := d.sender.probe
+	probe.Series = seriesHash(name, d.labels)
+	probe.StartNanos = int64(arrived.start)
+	probe.At = metric.Timestamp(arrived.at) * metric.Millisecond
+	probe.Total = math.NaN()
+	if d.isCounter {
+		probe.Total = valueOrStale(p, totalOf(p))
+	}
+	*lowest = candidate{SenderProbe: inbound.SenderProbe{Probe: probe, Key: d.sender.key}, name: name, rank: rank}
+	d.probes.awaiting = lowest
+}
+
+// totalOf returns the value of a number, or the count of another data point.
+func totalOf(p point) float64 {
+	if counted, ok := p.(interface{ GetCount() uint64 }); ok {
+		return float64(counted.GetCount())
+	}
+	return amountOf(p)
+}
+
+// noteSeries completes the probe of the current data point, if this is its series.
+func (p *probes) noteSeries(name string, series metric.Series) {
+	if p.awaiting != nil && p.awaiting.name == name {
+		p.awaiting.Series = series
+		p.awaiting = nil
+	}
+}
+
+// endSender selects the probes of the current sender.
+func (p *probes) endSender() {
+	for i := range p.lowest {
+		if c := &p.lowest[i]; !c.Series.IsZero() {
+			p.selected = append(p.selected, c.SenderProbe)
+		}
+	}
+	clear(p.lowest[:])
+	p.awaiting = nil
+}
+
+func (p *probes) reset() {
+	p.endSender()
+	clear(p.selected)
+	p.selected = p.selected[:0]
+}
+
+// compareSenders passes on the selected probes, and reports whether senders have been separated. Their data points must
+// then be decoded again.
+func (d *Decoder) compareSenders(ctx context.Context) (separated bool, _ error) {
+	if len(d.probes.selected) == 0 {
+		return false, nil
+	}
+	comparison, err := d.options.Senders.Compare(ctx, d.probes.selected)
+	if err != nil {
+		return false, err
+	}
+	if len(comparison.Separated) > 0 {
+		d.separated = comparison.Separated[0].Key
+		return true, nil
+	}
+	for _, i := range comparison.Shared {
+		p := &d.probes.selected[i]
+		d.collision.note(p.Key, p.Series.Name().String())
+	}
+	return false, nil
+}
+
+// Collision describes the data points of a request that were stored in a series of another sender.
+type Collision struct {
+	Points int    // those that were replaced are also rejected in the batch
+	Sender string // of the first
+	Metric string
+}
+
+func (c *Collision) note(key sender.Key, name string) {
+	c.Points++
+	if c.Points == 1 {
+		c.Sender = key.String()
+		c.Metric = name
+	}
+}
+
+// CollisionRemedy says how to separate senders.
+const CollisionRemedy = "give each process its own service.instance.id, as in OTEL_RESOURCE_ATTRIBUTES, or list the " +
+	"attributes that distinguish them under otlp.promote_resource_attributes in prometheus.yml"
+
+// String returns the message for the sender.
+func (c Collision) String() string {
+	return fmt.Sprintf(
+		"several senders share the series of %s, such as %.200q, so their values overwrite each other; %s",
+		c.Sender,
+		c.Metric,
+		CollisionRemedy,
+	)
+}
+
+// Collision returns that of the last request, or the zero value.
+func (d *Decoder) Collision() Collision { return d.collision }
+
+// Separated returns the key of senders that the last request has separated, and reports whether there are any.
+func (d *Decoder) Separated() (sender.Key, bool) { return d.separated, d.separated != sender.Key{} }

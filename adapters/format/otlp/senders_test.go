@@ -1,0 +1,183 @@
+package otlp_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/prometheus/config"
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+)
+
+// site is a decoder whose senders are compared by a real tracker.
+type site struct {
+	*fixture
+	tracker sender.Tracker
+	list    sender.List
+	newest  map[string]metric.Timestamp
+	failure error // of the comparison
+}
+
+func newSite(t *testing.T) *site {
+	t.Helper()
+	s := &site{fixture: newFixture(t)}
+	senders := inboundmock.NewMockSenders(gomock.NewController(t))
+	senders.EXPECT().Separation(gomock.Any()).AnyTimes().DoAndReturn(func(k sender.Key) sender.Entry {
+		return s.list.Find(k)
+	})
+	senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(s.compare)
+	senders.EXPECT().Newest(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(context.Context, []metric.Series, metric.Interval) (map[string]metric.Timestamp, error) {
+			return s.newest, nil
+		})
+	s.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true, Senders: senders})
+	return s
+}
+
+func (s *site) compare(_ context.Context, probes []inbound.SenderProbe) (c inbound.Comparison, _ error) {
+	for i, p := range probes {
+		switch v := s.tracker.Observe(p.Probe); {
+		case v.Needs != sender.None:
+			c.Separated = append(c.Separated, sender.Entry{Key: p.Key, By: v.Needs, MixedTo: p.At})
+		case v.IsShared:
+			c.Shared = append(c.Shared, i)
+		}
+	}
+	s.list, _ = s.list.With(c.Separated)
+	return c, s.failure
+}
+
+// expect decodes resources, and compares the floats that are stored, without target_info.
+func (s *site) expect(t *testing.T, want string, resources ...string) {
+	t.Helper()
+	err := s.decode(requestOf(resources...), true)
+	stored := slices.DeleteFunc(s.samples, func(line string) bool { return strings.HasPrefix(line, "target_info") })
+	if got := strings.Join(stored, ", "); err != nil || got != want {
+		t.Errorf("stored %s (%v)\nwant   %s", got, err, want)
+	}
+}
+
+// resourceOf returns a resource with attributes such as "a=1 b=2", and one metric m.
+func resourceOf(attributes, data string) string {
+	var pairs []string
+	for pair := range strings.FieldsSeq(attributes) {
+		key, value, _ := strings.Cut(pair, "=")
+		pairs = append(pairs, fmt.Sprintf(`{"key":%q,"value":{"stringValue":%q}}`, key, value))
+	}
+	return `{"resource":{"attributes":[` + strings.Join(pairs, ",") + `]},` +
+		`"scopeMetrics":[{"scope":{"name":"lib"},"metrics":[{"name":"m",` + data + `}]}]}`
+}
+
+// The times of these points are seconds. The fixture's clock shows 7200.
+func timesOf(start, at int) string {
+	return fmt.Sprintf(`"startTimeUnixNano":"%d000000000","timeUnixNano":"%d000000000"`, start, at)
+}
+
+func sumOf(temporality, start, at, total int) string {
+	return fmt.Sprintf(`"sum":{"aggregationTemporality":%d,"isMonotonic":true,"dataPoints":[{%s,"asInt":%d}]}`,
+		temporality, timesOf(start, at), total)
+}
+
+func counterOf(start, at, total int) string { return sumOf(2, start, at, total) }
+
+func histogramOf(start, at, count int) string {
+	return fmt.Sprintf(`"histogram":{"aggregationTemporality":2,"dataPoints":[{%s,"count":%d,"bucketCounts":[%[2]d]}]}`,
+		timesOf(start, at), count)
+}
+
+func TestContainersAreSeparatedBeforeTheyAreStored(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	container := func(name string, total int) string {
+		return resourceOf("os.type=linux container.name="+name, counterOf(1, 7000, total))
+	}
+	s.expect(t, `m_total{container_name="a"} 7000000000 5, m_total{container_name="b"} 7000000000 900, `+
+		`m_total{container_name="c"} 7000000000 70`, container("a", 5), container("b", 900), container("c", 70))
+	key, found := s.decoder.Separated()
+	if !found || key != (sender.Key{Scope: "lib"}) || s.batch.RejectedUnits() != 0 ||
+		s.decoder.Collision().Points != 0 {
+		t.Errorf("separated %v, %d rejected, %+v", key, s.batch.RejectedUnits(), s.decoder.Collision())
+	}
+	s.expect(
+		t,
+		`m_total{__temporality__="delta"} 7001000000 3`,
+		resourceOf("container.name=a", sumOf(1, 7000, 7001, 3)),
+	)
+}
+
+func TestEqualProcessesGetTheirStartTimes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const shop = "service.name=shop process.command_args=--password"
+	s.expect(t, `m_total{job="shop"} 7000000000 500`, resourceOf(shop, counterOf(10, 7000, 500)))
+
+	s.failure = errors.New("no leader")
+	if err := s.decode(
+		requestOf(resourceOf(shop, counterOf(20, 7010, 100_000))),
+		true,
+	); err == nil ||
+		s.samples != nil {
+		t.Errorf("%v with %v, want the error and no sample", err, s.samples)
+	}
+	s.failure = nil
+	s.expect(t, `m_total{job="shop",otel_start="20000000000"} 7010000000 100000`,
+		resourceOf(shop, counterOf(20, 7010, 100_000)))
+
+	s.expect(t, "", resourceOf(shop, counterOf(7010, 7012, 1)))
+	if _, why := s.batch.Rejected(); s.batch.RejectedUnits() != 1 || !strings.Contains(why.Error(), "delta") {
+		t.Errorf("a brief process is rejected with %v, want the advice to send deltas", why)
+	}
+	s.expect(t, `m_total{instance="a",job="shop"} 7020000000 1`,
+		resourceOf(shop+" service.instance.id=a", counterOf(7000, 7020, 1)))
+}
+
+func TestSendersThatCannotBeSeparatedAreNamed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const target = "service.name=node service.instance.id=web-1" // that two Collectors scrape
+	for i, start := range []int{10, 20, 10} {
+		s.expect(t, fmt.Sprintf(`m_total{instance="web-1",job="node"} 700%d000000 %[1]d`, i),
+			resourceOf(target, counterOf(start, 7000+i, i)))
+	}
+	if c := s.decoder.Collision(); !strings.Contains(c.String(), `job "node" of instance "web-1", such as "m_total"`) {
+		t.Errorf("the collision is %q", c)
+	}
+}
+
+func TestNewHistogramsBeginWithZero(t *testing.T) {
+	t.Parallel()
+	const (
+		sdk    = "telemetry.sdk.name=opentelemetry service.instance.id=a"
+		bucket = `m_bucket{instance="a",le="+Inf"}`
+		plain  = `m_count{instance="a"} 7190000000 5, ` + bucket + ` 7190000000 5`
+		zeros  = `, m_count{instance="a"} 7130000000 0, ` + bucket + ` 7130000000 0`
+	)
+	young := resourceOf(sdk, histogramOf(7130, 7190, 5))
+	newSite(t).expect(t, plain+zeros, young)
+	newSite(t).expect(t, plain, resourceOf(sdk, histogramOf(6890, 7190, 5)))
+	newSite(t).expect(t, plain, resourceOf("service.instance.id=a", histogramOf(7130, 7190, 5)))
+	newSite(t).expect(t, `m_total{instance="a"} 7190000000 5`, resourceOf(sdk, counterOf(7130, 7190, 5)))
+	newSite(t).expect(t, `m_count{instance="a"} 7140000000 900, `+bucket+` 7140000000 900, `+plain,
+		resourceOf(sdk, histogramOf(10, 7140, 900)), young) // with the last export of its predecessor
+
+	s := newSite(t)
+	s.newest = map[string]metric.Timestamp{bucket: 7140_000_000}
+	s.expect(t, plain, young)
+	s.newest[bucket] = 7130_000_000 // of the first attempt
+	s.expect(t, plain+zeros, young)
+
+	s = newSite(t) // Its first events are in the series that it had before the separation.
+	s.list = sender.NewList([]sender.Entry{
+		{Key: sender.Key{Instance: "a", Scope: "lib"}, By: sender.ByAttributes, MixedTo: 7150_000_000},
+	}, 0)
+	s.expect(t, plain, young)
+}

@@ -1,0 +1,273 @@
+package senders_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/mock/gomock"
+
+	"github.com/raftmetrics/raftmetrics/application/senders"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+)
+
+const second = metric.Timestamp(1_000_000)
+
+// world is three nodes with one document, whose clocks begin at second 9,000.
+type world struct {
+	t        *testing.T
+	nodes    []*senders.Service
+	ids      []cluster.NodeID
+	uptime   time.Duration
+	document outbound.Document
+	changed  chan struct{}
+	putError error
+	race     func() // runs before the next Put
+	down     bool   // the first node does not respond
+	stored   []rawdata.Series
+}
+
+func (w *world) NodeIDs() []cluster.NodeID { return w.ids }
+func (*world) Silent(cluster.NodeID) bool  { return false }
+func (w *world) Now() time.Time            { return time.Unix(9000, 0).Add(w.uptime) }
+func (w *world) Monotonic() time.Duration  { return w.uptime }
+
+func (w *world) put(_ context.Context, d outbound.Document) (outbound.Document, error) {
+	if race := w.race; race != nil {
+		w.race = nil
+		race()
+	}
+	if w.putError != nil {
+		return d, w.putError
+	}
+	if d.Revision != w.document.Revision {
+		return d, fault.New(fault.Conflict, "document_changed", "changed")
+	}
+	d.Revision++
+	w.document = d
+	close(w.changed)
+	w.changed = make(chan struct{})
+	return d, nil
+}
+
+func newWorld(t *testing.T) *world {
+	t.Helper()
+	w := &world{t: t, changed: make(chan struct{})}
+	ctrl, anything := gomock.NewController(t), gomock.Any()
+	documents := outboundmock.NewMockDocuments(ctrl)
+	documents.EXPECT().Fence(anything).AnyTimes()
+	documents.EXPECT().Put(anything, anything).AnyTimes().DoAndReturn(w.put)
+	documents.EXPECT().Changed().AnyTimes().DoAndReturn(func() <-chan struct{} { return w.changed })
+	documents.EXPECT().Get(anything, anything).AnyTimes().DoAndReturn(func(_, _ string) (outbound.Document, error) {
+		return w.document, nil
+	})
+	queries := inboundmock.NewMockQueries(ctrl)
+	queries.EXPECT().Samples(anything, anything).AnyTimes().DoAndReturn(
+		func(context.Context, inbound.SamplesRequest) (rawdata.Result, func(), error) {
+			return rawdata.Result{w.stored}, func() {}, nil
+		})
+	first := outboundmock.NewMockNode(ctrl)
+	first.EXPECT().ObserveSenders(anything, anything).AnyTimes().DoAndReturn(
+		func(_ context.Context, probes []sender.Probe) ([]sender.Verdict, error) {
+			if w.down {
+				return nil, outbound.ErrUnreachable
+			}
+			return w.nodes[0].Observe(probes), nil
+		})
+	peers := outboundmock.NewMockPeers(ctrl)
+	for _, name := range []string{"a", "b", "c"} {
+		id, err := cluster.NewNodeID(name)
+		w.must(err)
+		w.ids = append(w.ids, id)
+		w.nodes = append(w.nodes, senders.New(senders.Config{
+			Self: id, Members: w, Peers: peers, Documents: documents, Queries: queries, Clock: w,
+		}))
+	}
+	peers.EXPECT().At(w.ids[0]).AnyTimes().Return(first)
+	return w
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) series(key string) metric.Series {
+	w.t.Helper()
+	s, err := metric.ParseSeriesKey(key)
+	w.must(err)
+	return s
+}
+
+// probe returns a counter of a process that has no ID. Times are seconds.
+func (w *world) probe(job string, start, at int64, total float64) []inbound.SenderProbe {
+	series := w.series(fmt.Sprintf(`requests{job=%q}`, job))
+	return []inbound.SenderProbe{{Key: sender.Key{Job: job}, Series: series, Probe: sender.Probe{
+		Series:     series.KeyHash(),
+		StartNanos: start * 1e9,
+		At:         metric.Timestamp(at) * second,
+		Total:      total,
+		IsProcess:  true,
+	}}}
+}
+
+// collide has two old processes of a job export through the second and the third node.
+func (w *world) collide(ctx context.Context, job string) (inbound.Comparison, error) {
+	_, err := w.nodes[1].Compare(ctx, w.probe(job, 10, 8980, 500))
+	w.must(err)
+	return w.nodes[2].Compare(ctx, w.probe(job, 20, 8990, 100_000))
+}
+
+func (w *world) expectListed(jobs string) {
+	w.t.Helper()
+	entries, err := w.nodes[0].Separations(w.t.Context())
+	var got []string
+	for _, e := range entries {
+		got = append(got, e.Job+e.Database)
+	}
+	if err != nil || strings.Join(got, " ") != jobs {
+		w.t.Errorf("listed %v (%v), want %q", got, err, jobs)
+	}
+}
+
+func restrictedTo(t *testing.T, job string) context.Context {
+	t.Helper()
+	part, err := metric.NewPart([]metric.Matcher{{Key: "job", Op: metric.MatchAnyOf, Values: []string{job}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return inbound.WithPermission(t.Context(), inbound.Permission{Writes: part})
+}
+
+func TestSendersOfDifferentGatewaysAreListedAndRemoved(t *testing.T) {
+	w := newWorld(t)
+	if c, err := w.collide(t.Context(), "shop"); err != nil || len(c.Separated) != 1 {
+		t.Fatalf("%+v, %v, want a separation", c, err)
+	}
+	key := sender.Key{Job: "shop"}
+	const named = `job "shop", whose samples from 1970-01-01T00:00:20Z to 1970-01-01T02:29:50Z may be mixed`
+	if got := w.nodes[0].Find(); !strings.Contains(got, named) || !strings.Contains(got, "service.instance.id") {
+		t.Errorf("/health has %q", got)
+	}
+	w.uptime += 2 * time.Hour
+	if w.nodes[1].Separation(key).By != sender.ByStartTime || w.nodes[1].Find() == "" || w.nodes[0].Find() != "" {
+		t.Errorf("only the node that applies the entry should name it: %q, %q", w.nodes[1].Find(), w.nodes[0].Find())
+	}
+	w.uptime += time.Hour
+	if got := w.nodes[1].Find(); got != "" {
+		t.Errorf("after the job has got IDs: %q", got)
+	}
+
+	w.must(w.nodes[2].RemoveSeparation(t.Context(), key.ID()))
+	_, err := w.nodes[2].Compare(t.Context(), w.probe("shop", 20, 9050, 100_060))
+	w.must(err)
+	w.expectListed("")
+	if err := w.nodes[2].RemoveSeparation(t.Context(), key.ID()); fault.KindOf(err) != fault.NotFound {
+		t.Errorf("a second removal: %v", err)
+	}
+}
+
+func TestOnlyPermittedWritesAreEvidence(t *testing.T) {
+	w := newWorld(t)
+	_, err := w.collide(restrictedTo(t, "mine"), "other")
+	w.must(err)
+	_, err = w.collide(restrictedTo(t, "mine"), "mine")
+	w.must(err)
+	w.takeTurns(restrictedTo(t, "mine"), `orders{job="other"}`)
+	w.expectListed("mine")
+}
+
+func TestWriteFailsUntilItsSendersAreListed(t *testing.T) {
+	w := newWorld(t)
+	w.putError = errors.New("no leader")
+	if _, err := w.collide(t.Context(), "shop"); fault.KindOf(err) != fault.Unavailable {
+		t.Errorf("%v, want the advice to retry", err)
+	}
+	w.putError = cluster.ErrConfigObjectsFull
+	if c, err := w.collide(t.Context(), "shop"); err != nil || len(c.Shared) != 1 {
+		t.Errorf("%+v, %v, want a write that reports the collision", c, err)
+	}
+	w.putError = nil
+	w.race = func() { w.takeTurns(t.Context(), "orders") } // on another node
+	_, err := w.collide(t.Context(), "shop")
+	w.must(err)
+	w.expectListed("staging shop")
+}
+
+func TestFullListIsNamed(t *testing.T) {
+	w := newWorld(t)
+	var probes []inbound.SenderProbe
+	for i := range sender.EntriesMax + 1 {
+		probes = append(probes, w.probe(strconv.Itoa(i), 10, 8980, 1)[0], w.probe(strconv.Itoa(i), 20, 8990, 2)[0])
+	}
+	c, err := w.nodes[0].Compare(t.Context(), probes)
+	if got := w.nodes[0].Find(); err != nil || len(c.Shared) != 1 || !strings.Contains(got, "995 more") ||
+		!strings.Contains(got, "full") {
+		t.Errorf("%d remain shared (%v), and /health has %q", len(c.Shared), err, got)
+	}
+}
+
+func TestStoredSamplesReplaceLostEvidence(t *testing.T) {
+	w := newWorld(t)
+	w.down = true
+	series := w.series(`requests{job="shop"}`)
+	column := rawdata.NewRegularColumn(int64(8900*second), int64(30*second), []float64{840, 900, 60})
+	w.stored = []rawdata.Series{{Series: series, Columns: []rawdata.Column{column}}}
+	_, err := w.nodes[1].Compare(t.Context(), w.probe("shop", 8900, 8990, 120))
+	w.must(err)
+	w.expectListed("")
+	_, err = w.nodes[2].Compare(t.Context(), w.probe("shop", 10, 8990, 960))
+	w.must(err)
+	w.expectListed("shop")
+
+	newest, err := w.nodes[0].Newest(t.Context(), []metric.Series{series}, metric.AllTime)
+	if got := newest[series.Key()]; err != nil || got != 8960*second {
+		t.Errorf("the newest sample is at %v (%v)", got, err)
+	}
+}
+
+// takeTurns has two databases write a series through the first node, beside one of their own. It returns the keys of
+// the last writes.
+func (w *world) takeTurns(ctx context.Context, key string) (keys []string) {
+	for i := range 6 {
+		database := []string{"prod", "staging"}[i%2]
+		shared, errShared := metric.NewObservationAt(w.series(key), metric.Timestamp(i), float64(i))
+		own, errOwn := metric.NewObservation(w.series(fmt.Sprintf("cpu{host=%q}", database)), float64(i))
+		batch := []metric.Observation{shared, own}
+		w.must(errors.Join(errShared, errOwn, w.nodes[0].TagDatabase(ctx, database, batch)))
+		keys = append(keys, batch[0].Series().Key(), batch[1].Series().Key())
+	}
+	return keys[len(keys)-4:]
+}
+
+func TestOnlyTheSharedMetricOfTheLaterDatabaseIsTagged(t *testing.T) {
+	f := func(key, want string) {
+		t.Helper()
+		w := newWorld(t)
+		want = key + ` cpu{host="prod"} ` + want + ` cpu{host="staging"}`
+		for range 2 {
+			if got := strings.Join(w.takeTurns(t.Context(), key), " "); got != want {
+				t.Errorf("%s, want %s", got, want)
+			}
+		}
+		if got := w.nodes[0].Find(); !strings.Contains(got, `metric "orders" of database "staging"`) {
+			t.Errorf("/health has %q", got)
+		}
+	}
+	f("orders", `orders{db="staging"}`)
+	f(`orders{db="main"}`, `orders{db="main",influx_db="staging"}`)
+}
