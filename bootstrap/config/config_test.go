@@ -246,9 +246,15 @@ func TestFilesOfEditors(t *testing.T) {
 	if err != nil || c.AuthToken != "s3cret-token" {
 		t.Errorf("AUTH_TOKEN=%q, %v", string(c.AuthToken), err)
 	}
-	_, err = load(nil, map[string]string{"CONFIG_FILE": write(t, "\xff\xfeP\x00=\x00")})
-	if err == nil || !strings.Contains(err.Error(), "UTF-16") {
-		t.Errorf("%v, want the encoding named", err)
+	utf16 := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
+	for _, content := range []string{
+		utf16("AUTH_TOKEN_FILE=" + write(t, utf16("s3cret-token\r\n")) + "\r\n"),
+		"# K\xf6ln\nAUTH_TOKEN=s3cret-token\n",
+	} {
+		c, err = load(nil, map[string]string{"CONFIG_FILE": write(t, content)})
+		if err != nil || c.AuthToken != "s3cret-token" {
+			t.Errorf("%q: AUTH_TOKEN=%q, %v", content, string(c.AuthToken), err)
+		}
 	}
 }
 

@@ -1,21 +1,32 @@
 package config
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
+
+// decodeText applies and removes a byte order mark. Other bytes stay, since a comment may be in any encoding.
+func decodeText(content []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	return text, err
+}
 
 // readConfigFile adds the options in the file to merged. quoted has the raw form of the values with quotes or a
 // trailing comment.
 func readConfigFile(path string, merged map[string]string) (quoted map[string]secret, err error) {
 	content, err := os.ReadFile(path)
+	if err == nil {
+		content, err = decodeText(content)
+	}
 	if err != nil {
 		return nil, fault.Field(FileOption, "can't be read ("+err.Error()+")", "a readable file")
 	}
@@ -25,11 +36,7 @@ func readConfigFile(path string, merged map[string]string) (quoted map[string]se
 	}
 	quoted = map[string]secret{}
 	number := 0
-	if bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff")) {
-		return nil, fault.Field(FileOption, "has UTF-16 text", "a file that is saved as UTF-8")
-	}
-	text := strings.TrimPrefix(string(content), "\ufeff")
-	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))) {
 		number++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {

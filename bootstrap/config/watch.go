@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -124,7 +123,10 @@ func readSmall(path string) (content []byte, err error) {
 	if err == nil && len(content) > fileBytesMax {
 		err = fmt.Errorf("%s is longer than %v", path, ByteSize(fileBytesMax))
 	}
-	return bytes.TrimPrefix(content, []byte("\ufeff")), err // Some editors write a byte order mark.
+	if err != nil {
+		return content, err
+	}
+	return decodeText(content)
 }
 
 // Watch loads files, and again when they change and on SIGHUP. options are those whose values the files hold. Call it
