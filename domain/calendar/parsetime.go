@@ -64,7 +64,7 @@ func ParseTimeIn(field, text string, now time.Time, latest bool, zone Zone) (met
 		return metric.NewTimestamp(at)
 	}
 	at, err := parseTime(field, text, now, latest, timeFormIn)
-	if err != nil || len(zone.shifts) == 0 || !isLocalTime(strings.TrimSpace(text)) {
+	if err != nil || len(zone.shifts) == 0 || !IsLocalTime(strings.TrimSpace(text)) {
 		return at, err
 	}
 	if latest {
@@ -77,7 +77,7 @@ func ParseTimeIn(field, text string, now time.Time, latest bool, zone Zone) (met
 func ParseZonedTime(text string) (at metric.Timestamp, ok bool) {
 	text = strings.TrimSpace(text)
 	strict, ok := strictISO(text)
-	if !ok || isLocalTime(text) {
+	if !ok || IsLocalTime(text) {
 		return 0, false
 	}
 	at, err := metric.ParseTimestamp("time", strict)
@@ -101,8 +101,8 @@ func IsRelativeTime(text string) bool {
 	return strings.HasPrefix(text, "now") || strings.HasPrefix(text, "-") || dayWords[text] != ""
 }
 
-// isLocalTime reports whether text, which ParseTime accepts, is a date or wall-clock time without an offset.
-func isLocalTime(text string) bool {
+// IsLocalTime reports whether text, which ParseTime accepts, is a date or wall-clock time without an offset.
+func IsLocalTime(text string) bool {
 	if m := looseISO.FindStringSubmatch(text); m != nil {
 		return m[10] == "" && m[11] == ""
 	}

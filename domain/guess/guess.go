@@ -3,15 +3,11 @@ package guess
 
 import "slices"
 
-// Doubt is a guess against which something speaks, with the options that decide it. As an error it stops an import, and
-// otherwise it is a warning.
-type Doubt struct {
+// DoubtError stops an import at a guess against which something speaks. It has the options that decide it.
+type DoubtError struct {
 	Problem error
 	Choices []Choice // the most likely first
 }
-
-// DoubtError is a Doubt because of which a file is not read.
-type DoubtError struct{ Doubt }
 
 // Error implements error.
 func (d *DoubtError) Error() string { return d.Problem.Error() }
@@ -23,8 +19,8 @@ func (d *DoubtError) Unwrap() error { return d.Problem }
 type Choice struct {
 	Meaning string
 	Flags   []Flag
-	// IsCurrent says that the choice only confirms how a file with a warning is read.
-	IsCurrent bool
+	// Decides names the doubts that the choice answers, where its flags could also have been set for another reason.
+	Decides []string
 }
 
 // Flag is an option of the command line, without its dashes. Its values replace the given ones; none removes it.
@@ -42,6 +38,12 @@ func NewChoice(meaning, flag string, values ...string) Choice {
 func (c Choice) With(flags ...Flag) Choice {
 	c.Flags = slices.DeleteFunc(slices.Clone(c.Flags), func(f Flag) bool { return Choice{Flags: flags}.Sets(f.Name) })
 	c.Flags = append(c.Flags, flags...)
+	return c
+}
+
+// Deciding returns the choice as the answer to further doubts.
+func (c Choice) Deciding(doubts ...string) Choice {
+	c.Decides = slices.Concat(c.Decides, doubts)
 	return c
 }
 

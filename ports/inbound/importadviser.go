@@ -13,10 +13,7 @@ import (
 type ImportAdviser interface {
 	// AdviseStop returns the remedies for the error of an Upload. There are none once rows are stored.
 	AdviseStop(ctx context.Context, input ImportInput, stop error) []guess.Remedy
-	// AdviseMatches returns the remedies for UploadReply.Shared and UploadReply.Elsewhere.
-	AdviseMatches(input ImportInput, reply UploadReply) (shared, elsewhere []guess.Remedy)
-	// AdviseAlternatives returns the other ways to read an input that is stored: those that decide its doubts, or, if it
-	// has none, those that import its skipped columns.
+	// AdviseAlternatives returns the ways to import the skipped columns of an input that is stored.
 	AdviseAlternatives(ctx context.Context, input ImportInput, reply UploadReply) []guess.Remedy
 }
 
@@ -30,7 +27,6 @@ type ImportSummary struct {
 
 	Roles       guess.Roles      // of the last table
 	RolesDiffer bool             // between the tables
-	Doubts      []guess.Doubt    // of which the import has warned
 	Extensions  guess.Extensions // of the last table
 
 	// Rows says where the rows are once they are stored. It does not count those outside the retention.

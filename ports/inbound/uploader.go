@@ -9,17 +9,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// ImportInput is all files of one import. Read, Identity and Stream are called once each, in this order.
+// ImportInput is all files of one import. Read and Stream are called once each, in this order.
 type ImportInput interface {
 	// Read visits the rows that may be in any order, and validates what it can of the others.
 	Read(ctx context.Context, visit func(merge.InputRow) error) error
-	// Identity says what tells the rows of the files from stored samples.
+	// Identity says what tells the rows that Read has visited so far from stored samples.
 	Identity(ctx context.Context) ImportIdentity
-	// Stream visits the rows that are sent as they come: those of native exports, and those that a pipe appends.
+	// Stream visits the rows that are sent as they come: those of native exports.
 	Stream(ctx context.Context, visit func(merge.InputRow) error) error
 	// Summary says what is known about the input so far.
 	Summary() ImportSummary
-	// Try reads all tables again with a choice, and returns the error that an import would stop at. It is not for pipes.
+	// Try reads all tables again with a choice, and returns the error that an import would stop at.
 	Try(ctx context.Context, c guess.Choice) error
 }
 
@@ -33,28 +33,27 @@ type ImportIdentity struct {
 	DroppedTags map[metric.Metric][]string
 	// Columns has all names in the header of the last table.
 	Columns []string
-	// OfferedZones has the zones, by name, that warnings offer for times that are taken as UTC.
-	OfferedZones map[string]*time.Location
+	// Zone is that of the times without an offset. It is nil if there are none.
+	Zone *time.Location
 	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
 	// another event than its row, nothing is sent.
 	Moves bool
 	// IsNew says that no row is a stored sample.
 	IsNew bool
+	// CountsOnce has the files imported as if one after another, so that the rows which they have in common count once.
+	CountsOnce bool
+	// Adds says that rows which only resemble stored samples, or rows of another file, are further samples.
+	Adds bool
 }
 
 // UploadReply says what an Uploader has found in an input that it has sent.
 type UploadReply struct {
 	Superseded int // points of line protocol that were dropped for later ones
+	Common     int // rows that were dropped for those of another file
 	// Repeated rows equal an earlier row with the same ID, in the same file or in another one. They count once.
 	RepeatedInFile, RepeatedAcrossFiles Matches
-	// Shared rows have the ID and the second of another row of their file, and other tags. Both count.
-	Shared Matches
-	// Elsewhere has rows whose ID is stored, or in another file, at another time. Both count.
-	Elsewhere Matches
 	// Moved has the rows whose events were removed from another series or time.
 	Moved Matches
-	// Unchecked says that a pipe was too long to look for its IDs.
-	Unchecked bool
 }
 
 // Matches are the rows of an input that may be the same as other rows or as stored samples.
@@ -84,7 +83,23 @@ const (
 	DoubtfulID
 	// OtherSource is a KnownID that may be another event, because the input lacks further events with the stored tags.
 	OtherSource
+	// SharedID is a row with the ID and the second of another row of its file, and other tags.
+	SharedID
+	// OtherTime is a row whose ID is stored, or in another file, at another time.
+	OtherTime
+	// OtherZone is a row that is stored with its time read in another zone.
+	OtherZone
+	// Overlap is a row without an ID whose series and time another file or the server has.
+	Overlap
 )
+
+// Overlaps counts the rows of an Overlap, as far as the ImportIdentity leaves them open.
+type Overlaps struct {
+	// Common rows are in an earlier file, too. Rival rows have other values than it has at their series and time.
+	Common, Rival int
+	// Repeated rows are stored already, and would be appended. Differing rows have other values than are stored.
+	Repeated, Differing int
+}
 
 // DoublingError is the error for an input of which nothing is stored.
 type DoublingError struct {
@@ -100,6 +115,10 @@ type DoublingError struct {
 	HasRivals bool
 	// HasOtherConstant says that all of Stored has a tag that no column can have supplied, as another source would.
 	HasOtherConstant bool
+	// Overlaps is set for Overlap.
+	Overlaps Overlaps
+	// StoredOffset is, for OtherZone, the offset from UTC with which the match has been stored.
+	StoredOffset time.Duration
 }
 
 // Error implements error.

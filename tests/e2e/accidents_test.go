@@ -267,10 +267,12 @@ func TestLateData(t *testing.T) {
 		if out := s.run(wantCode, "demo", ""); s.count("demo_request_count") == "error" {
 			t.Errorf("demo has stored nothing: %s", out)
 		}
-		// A stream cannot be compared, so it must not be stored again.
-		if out := s.run(1, "import - --metric piped", table); s.count("piped") != "72" {
-			t.Errorf("%s samples of a stream, want 72: %s", s.count("piped"), out)
+		if out := s.run(wantCode, "import - --once --metric piped", table); s.count("piped") != wantCount {
+			t.Errorf("%s samples of a pipe, want %s: %s", s.count("piped"), wantCount, out)
 		}
+	}
+	if out := s.run(1, "import - --metric piped", table); s.count("piped") != "72" {
+		t.Errorf("%s samples of a pipe, want the 72 of open days: %s", s.count("piped"), out)
 	}
 	f(1, "raftmetrics archive reopen 2", "72")
 	f(1, "raftmetrics archive reopen 2", "72")

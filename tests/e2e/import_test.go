@@ -27,17 +27,19 @@ func TestImportCountsOnce(t *testing.T) {
 	ties := func(n int) string { return "time,m\n" + strings.Repeat("1767323045,1\n1767323045,2\n", n/2) }
 	s.check(os.WriteFile(s.path("page"), []byte(ties(2)), 0o600))
 	s.imports(ties(10_000), "F", 0, "10000", "stored 10000 samples")
-	s.imports(ties(10_000), "F page", 0, "10002", "2 rows in common")
+	s.imports(ties(10_000), "F page", 2, "10000", "2 rows in common", "--once", "--add")
+	s.imports(ties(10_000), "F page --once", 0, "10000", "stored 0 of 10002", "2 samples that another file has")
+	s.imports(ties(10_000), "F page --add", 0, "10002", "stored 2 of 10002")
 	s.imports(ties(12_000), "F", 0, "12000", "stored 1998 of 12000 samples")
-	s.imports(ties(22_000), "F page --dry-run", 0, "12000", "would store 10002 of 22002")
-	s.imports(ties(22_000), "F page", 0, "22002", "stored 10002 of 22002", "12000 were stored already")
-	s.imports(ties(22_000), "F page --replace", 0, "22002", "stored 0 of 22002")
-	s.imports(ties(2), "F page --replace", 0, "4", "replacing 22002 stored samples with 4")
+	s.imports(ties(22_000), "F page --add --dry-run", 0, "12000", "would store 10002 of 22002")
+	s.imports(ties(22_000), "F page --add", 0, "22002", "stored 10002 of 22002", "12000 were stored already")
+	s.imports(ties(22_000), "F page --replace --add", 0, "22002", "stored 0 of 22002")
+	s.imports(ties(2), "F page --replace --add", 0, "4", "replacing 22002 stored samples with 4")
 	s.imports(ties(2), "F --again", 0, "6", "stored 2 samples")
 	s.imports("m 1\n", "-", 0, "7", "stored 1 sample of m in 1 series\n")
-	s.imports("m 1\n", "-", 0, "7", "1 may have been stored already")
-	s.imports(`{"metric_name":"m","value":2}`+"\n", "- --metric copy", 2, "7", "export -o csv")
-	s.imports("m 2\n", "- --metric copy", 0, "8", "--metric is ignored")
+	s.imports("m 1\n", "-", 0, "8", "stored 1 sample of m in 1 series\n")
+	s.imports(`{"metric_name":"m","value":2}`+"\n", "- --metric copy", 2, "8", "export -o csv")
+	s.imports("m 2\n", "- --metric copy", 0, "9", "--metric is ignored")
 }
 
 func TestImportOfOverlappingFiles(t *testing.T) {
@@ -46,9 +48,30 @@ func TestImportOfOverlappingFiles(t *testing.T) {
 	const earlier = "time,m\n1767323045,1\n1767323046,2\n"
 	const grown = earlier + "1767323046,3\n1767323047,4\n1767323047,4\n"
 	s.check(os.WriteFile(s.path("earlier"), []byte(earlier), 0o600))
-	s.imports(grown, "earlier F", 0, "7", "the files have 2 rows in common")
-	s.imports(grown, "earlier --replace", 0, "4", "replacing")
-	s.imports(grown, "F --replace", 0, "5", "replacing")
+	s.imports(grown, "earlier F", 2, "error", "the files have 2 rows in common")
+	s.imports(grown, "earlier F --once", 0, "5", "stored 5 of 7")
+	s.imports(grown, "earlier F --add", 0, "7", "stored 2 of 7")
+	s.imports(grown, "earlier F --once --replace", 0, "5", "replacing")
+}
+
+func TestPipeStoresWhatItReports(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const batch = "date,m\n2026-01-02,1\n"
+	s.imports(batch, "-", 0, "1", "stored 1 sample")
+	s.run(0, "rm m --yes", "")
+	s.imports(batch, "-", 0, "1", "stored 1 sample")
+	s.imports("date,m\n2026-01-02,2\n", "-", 0, "2", "stored 1 sample")
+	s.imports(batch, "-", 2, "2", "the server has 1 row already", "import - --once", "import - --again")
+	s.imports(batch, "- --again", 0, "3", "stored 1 sample")
+	var long strings.Builder
+	for i := range 25_000 {
+		fmt.Fprintf(&long, "m %d %d\n", i, 1767400000+i)
+	}
+	s.imports(long.String()+"m 1 1767312000\n", "-", 2, "3", "the server has 1 row already")
+	s.imports(long.String()+"m 1 1767312000\n", "- --once", 0, "25003", "stored 25000 of 25001")
+	s.imports(strings.Repeat("m 1\n", 25_000), "-", 0, "50003", "stored 25000 samples")
+	s.imports(long.String()+"m{a=\"\xf6\"} 1\n", "- --once", 2, "50003", "line 25001 is not UTF-8", "windows-1250")
 }
 
 func TestImportOfEventIDs(t *testing.T) {

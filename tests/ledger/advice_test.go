@@ -132,7 +132,7 @@ func TestAdviceAfterAnImport(t *testing.T) {
 	// No tag selects only the first shop, so no command may delete.
 	s.followAll(s.imports(bill("shops"), cli.ExitUsage, flags("shops")...), 1, "shops", [2]int{40, 10000})
 	s.imports("date,customer,mixed\n2025-10-05,acme,7\n", cli.ExitOK)
-	if commands := s.imports(bill("mixed"), cli.ExitOK, flags("mixed")...); len(commands) > 0 {
+	if commands := s.imports(bill("mixed"), cli.ExitOK, flags("mixed", "--add")...); len(commands) > 0 {
 		t.Errorf("printed %q, which would delete the row of another file", commands)
 	}
 	if commands := s.imports(bill("twice"), cli.ExitOK, flags("twice", "--again")...); len(commands) > 0 {
@@ -144,7 +144,7 @@ func TestAdviceAfterAnImport(t *testing.T) {
 	s.followAll(s.imports(events, cli.ExitUsage, "--id", "order"), 1, "paid", [2]int{2, 400})
 
 	const orders = "Ordered,Shipped,net (€),tax\n2025-10-01,2025-10-03,1.5,0.5\n2025-10-01,2025-10-04,2.5,0.5\n"
-	s.followAll(s.imports(orders, cli.ExitOK), 1, "tax", [2]int{2, 100})
+	s.followAll(s.imports(orders, cli.ExitUsage)[:1], 1, "tax", [2]int{2, 100})
 	s.followAll(s.imports("time,a,b\n2025-10-01,1,2\n", cli.ExitOK, "--value", "a"), 1, "b", [2]int{1, 200})
 }
 
@@ -207,12 +207,12 @@ func TestUntidyTables(t *testing.T) {
 	for month := range 12 {
 		fmt.Fprintf(&meter, "|2025-%02d-15,%d,%s", month+1, 300*month, either(month%3 == 1, "Estimated", "Actual"))
 	}
-	s.followAll(imports("date,kwh,type"+meter.String(), cli.ExitOK), 2, "kwh", [2]int{12, 1_980_000})
+	s.followAll(imports("date,kwh,type"+meter.String(), cli.ExitUsage)[:1], 1, "kwh", [2]int{12, 1_980_000})
 	if s.run("query", "kwh", "--agg", "increase", "-o", "csv"); !strings.Contains(s.stdout.String(), "3300") {
 		t.Errorf("the increase is %s, want 3300", &s.stdout)
 	}
 
-	s.followAll(imports("MTU (CET/CEST),price|15.01.2025 00:30,1|15.01.2025 01:30,2", cli.ExitOK),
+	s.followAll(imports("MTU (CET/CEST),price|15.01.2025 00:30,1|15.01.2025 01:30,2", cli.ExitUsage)[:1],
 		1, "price", [2]int{2, 300})
 
 	depths := imports("Site,North,South|Daily mean,10 cm,20 cm|2025-10-01,3.5,1|2025-10-02,4,2", cli.ExitUsage)
@@ -249,8 +249,65 @@ func TestForgottenZone(t *testing.T) {
 	s.imports(export("local", 6, 24), cli.ExitOK, "--time-zone", "Europe/Berlin")
 	s.followAll(s.imports(export("local", 9, 24), cli.ExitUsage)[:1], 1, "local", [2]int{9, 3600})
 
-	for _, period := range []int{24, 1} {
-		s.imports(export(fmt.Sprint("utc", period), 6, period), cli.ExitOK)
-		s.imports(export(fmt.Sprint("utc", period), 9, period), cli.ExitOK)
+	// The first import lacks the zone. Each command counts the rows once.
+	for i, name := range []string{"kept", "corrected"} {
+		s.imports(export(name, 9, 24), cli.ExitOK, "--time-zone", "UTC")
+		commands := s.imports(export(name, 9, 24), cli.ExitUsage, "--time-zone", "Europe/Berlin")
+		s.followAll(commands[i:i+1], 1, name, [2]int{9, 3600})
+	}
+	for _, period := range []int{24, 3, 1} {
+		s.imports(export(fmt.Sprint("utc", period), 6, period), cli.ExitOK, "--time-zone", "UTC")
+		s.imports(export(fmt.Sprint("utc", period), 9, period), cli.ExitOK, "--time-zone", "UTC")
+	}
+}
+
+// TestOverlapsStop follows each command for files that overlap, and for a value that differs from the stored one.
+func TestOverlapsStop(t *testing.T) {
+	s := newShop(t)
+	f := func(name, stored string, files []string, want ...[2]int) {
+		t.Helper()
+		for i := range want {
+			name := fmt.Sprint(name, i)
+			table := func(rows string) string { return "date," + name + strings.ReplaceAll(" "+rows, " ", "\n2025-01-") }
+			if stored != "" {
+				s.imports(table(stored), cli.ExitOK)
+			}
+			args := []string{"import"}
+			for j, rows := range files {
+				args = append(args, s.save(fmt.Sprint("part", j, ".csv"), table(rows)))
+			}
+			code, stderr := s.run(args...)
+			if commands := printed(stderr); code != cli.ExitUsage || len(commands) != len(want) {
+				t.Fatalf("exit code %d, want a stop with %d commands\n%s", code, len(want), stderr)
+			}
+			s.followAll(printed(stderr)[i:i+1], 1, name, want[i])
+		}
+	}
+	f("common", "", []string{"01,1 02,2", "02,2 03,4"}, [2]int{3, 700}, [2]int{4, 900}, [2]int{4, 900})
+	f("revised", "01,1 02,2", []string{"01,1 02,3 03,4"}, [2]int{3, 800}, [2]int{4, 1000})
+	f("both", "", []string{"01,1 02,2", "01,1 02,3"}, [2]int{2, 400}, [2]int{3, 600}, [2]int{4, 700}, [2]int{4, 700})
+}
+
+// TestScheduledImportsKeepTheirFlag imports a growing file, and further events of its days.
+func TestScheduledImportsKeepTheirFlag(t *testing.T) {
+	s := newShop(t)
+	growing := "date,m"
+	s.imports("date,m\n2025-01-01,100", cli.ExitOK)
+	commands := s.imports(growing+"\n2025-01-01,1", cli.ExitUsage, "--dry-run")
+	if !strings.Contains(commands[1].line, "--add") {
+		t.Fatalf("printed %q, want --add", commands)
+	}
+	for i := range 4 {
+		growing += fmt.Sprintf("\n2025-01-%02d,1", 1+i/2)
+		s.imports(growing, cli.ExitOK, "--add")
+		s.imports(fmt.Sprint("date,m\n2025-01-01,", 10+i), cli.ExitOK, "--add")
+	}
+	if got, want := s.totals(
+		"m",
+	), (totals{" 2025-01-01": {7, 14800}, " 2025-01-02": {2, 200}}); !maps.Equal(
+		got,
+		want,
+	) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

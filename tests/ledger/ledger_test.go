@@ -80,9 +80,7 @@ func (b *bookkeeper) importAll() verdict {
 	}
 	isRight := maps.Equal(b.totals(b.metric), b.ledger.totals())
 	switch {
-	case b.hasWarned && b.count() < len(b.ledger.orders)+len(b.ledger.others): // No warning excuses a lost order.
-		return wrong
-	case b.hasWarned:
+	case b.hasWarned && isRight:
 		return warned
 	case b.hasStopped && isRight:
 		return stopped
@@ -104,27 +102,6 @@ func (b *bookkeeper) importOtherShop() bool {
 	return b.settle(args, 4)
 }
 
-// followSummary runs the command after a summary that the owner knows to be right. Each order must then count once.
-func (b *bookkeeper) followSummary(stderr string) bool {
-	for _, c := range printed(stderr + b.stdout.String()) {
-		if !strings.HasPrefix(c.meaning, `if "amount"`) && !strings.HasPrefix(c.meaning, "to sum by") {
-			continue
-		}
-		code, said := b.follow(c)
-		fmt.Fprintf(&b.log, "%s: exit code %d\n%s", c.line, code, said)
-		return code == cli.ExitOK && b.count() <= len(b.ledger.orders)+len(b.ledger.others)
-	}
-	return true
-}
-
-// count returns the number of stored orders.
-func (b *bookkeeper) count() (n int) {
-	for _, total := range b.totals(b.metric) {
-		n += total[0]
-	}
-	return n
-}
-
 // routine matches the lines that warn of nothing: the progress, and what --replace says of every new row.
 var routine = regexp.MustCompile(`(?m)^(import /|no stored sample has the series).*\n`)
 
@@ -135,7 +112,7 @@ func (b *bookkeeper) settle(args []string, stopsLeft int) bool {
 	fmt.Fprintf(&b.log, "%q: exit code %d\n%s", args, code, stderr)
 	if code == cli.ExitOK {
 		b.hasWarned = b.hasWarned || routine.ReplaceAllString(stderr, "") != ""
-		return b.followSummary(stderr)
+		return true
 	}
 	b.hasStopped = true
 	_, stop, _ := strings.Cut(stderr, "raftmetrics: ")
@@ -158,7 +135,10 @@ func (b *bookkeeper) choose(stop string) (commands [][]string) {
 	choices := printed(stop)
 	fit := func(c command) int {
 		return strings.Count(c.meaning, "for 2025-10") + strings.Count(c.meaning, `if "amount" has`) +
-			strings.Count(c.meaning, `"amount" is a quantity`)
+			strings.Count(
+				c.meaning,
+				`"amount" is a quantity`,
+			) + strings.Count(c.meaning, `if "`+b.ledger.timeName+`" is the time`)
 	}
 	for _, c := range choices {
 		if c.meaning == slices.MaxFunc(choices, func(a, b command) int { return fit(a) - fit(b) }).meaning {

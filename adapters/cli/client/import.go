@@ -12,12 +12,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 )
 
-var (
-	errOldServer = fault.New(fault.Conflict, "upgrade_needed",
-		"the server is older than this program; upgrade it, or import with the program of its version")
-	errPartlyImported = fault.New(fault.Conflict, "import_partial", "a part of this input was imported within the "+
-		"last hour; import it from a file, which stores only what is missing")
-)
+var errOldServer = fault.New(fault.Conflict, "upgrade_needed",
+	"the server is older than this program; upgrade it, or import with the program of its version")
 
 // ImportResponse is that of POST /import.
 type ImportResponse struct {
@@ -53,16 +49,14 @@ func (c *Client) Import(ctx context.Context, mode merge.Mode, r Request) (result
 		if isThrottled(err) {
 			return true
 		}
-		isRepeated = true
+		isRepeated = !r.Query.Has("dry_run")
 		// For a dry run, retries would only delay the message about an archive that hangs.
-		return IsBusy(err) && !r.Query.Has("dry_run")
+		return IsBusy(err) && isRepeated
 	})
 	switch {
 	case err == nil:
 	case fault.From(err).Code() == "route_not_found":
 		return result, errOldServer
-	case fault.From(err).Code() == "idempotency_key_reused":
-		return result, errPartlyImported
 	default:
 		return result, err
 	}

@@ -33,12 +33,21 @@ func (c *Client) FetchWithRetries(ctx context.Context, r Request) ([]byte, error
 }
 
 // repeat sends a request, and again after each error that is transient.
-func (c *Client) repeat(ctx context.Context, r Request, isTransient func(error) bool) ([]byte, error) {
+func (c *Client) repeat(ctx context.Context, r Request, isTransient func(error) bool) (response []byte, err error) {
+	err = Retry(ctx, isTransient, func() (err error) {
+		response, err = c.Fetch(ctx, r)
+		return err
+	})
+	return response, err
+}
+
+// Retry repeats an idempotent call a bounded number of times, as long as its error is transient.
+func Retry(ctx context.Context, isTransient func(error) bool, call func() error) error {
 	for attempt := 1; ; attempt++ {
-		response, err := c.Fetch(ctx, r)
+		err := call()
 		if err == nil || attempt == attemptsMax || !isTransient(err) ||
 			Pause(ctx, cmp.Or(fault.From(err).RetryAfter(), retryDefault)) != nil {
-			return response, err
+			return err
 		}
 	}
 }

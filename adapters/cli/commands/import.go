@@ -34,7 +34,7 @@ type importOptions struct {
 	timeZone, precision        string
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
-	move                       bool
+	move, once, add            bool
 	normalizeBounds            bool
 	typesFrom, typesToken      string
 	normalizer                 *relabel.Normalizer
@@ -58,11 +58,14 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the first samples as parsed, and store nothing")
 	flags.StringVar(&o.file.Format, "format", "",
 		"file `format`: csv, ndjson (any JSON), influx or prometheus; default: detected")
+	flags.StringVar(&o.file.Encoding, "encoding", "",
+		"`name` of the encoding of text without a byte order mark, such as windows-1252; default: utf-8")
 	flags.StringVar(&o.file.Metric, "metric", "",
 		"metric `name` for a table; default: its metric_name column, or the names of the value columns")
 	flags.StringVar(&o.header, "header", "",
 		"comma-separated `names` of all columns of a table without a header, such as time,celsius")
-	flags.StringArrayVar(&o.file.Times, "time", nil, "time `column` of a table; give it twice for date and time of day")
+	flags.StringArrayVar(&o.file.Times, "time", nil,
+		"time `column` of a table; repeat it for a date and the time of day, or its parts")
 	flags.StringArrayVar(&o.file.Values, "value", nil,
 		"value `column` of a table; default: value, or all numeric columns that are not tags")
 	flags.StringArrayVar(&o.file.Tags, "tag", nil,
@@ -82,10 +85,12 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",
 		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
 	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
-		"`which` instant a local time is that clocks show twice: first, second, or both in turn; default: by row order")
+		"`which` instant a local time is that clocks show twice: first, second, both in turn, "+
+			"or order to go by the rows; default: by row order, if that is clear")
 	flags.BoolVar(&o.file.NoComments, "no-comments", false, "rows of a table that begin with # are data")
 	flags.BoolVar(&o.file.SkipText, "skip-text", false,
-		"skip and count the lines of a table that have text and no number, such as error messages")
+		"skip and count the lines of a table that have text and no number, such as error messages, "+
+			"and those that begin with #")
 	flags.BoolVar(&o.decimalComma, "decimal-comma", false, "numbers in a table are written as 1.234,5")
 	flags.BoolVar(&o.decimalPoint, "decimal-point", false, "numbers in a table are written as 1,234.5")
 	flags.StringVar(&o.precision, "precision", "",
@@ -98,7 +103,12 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringVar(&c.flags.from, "from", "",
 		"start `time` for a data directory, such as -90d; default: the oldest sample")
 	flags.StringVar(&c.flags.to, "to", "", "end `time` for a data directory; default: the newest sample")
+	flags.BoolVar(&o.once, "once", false,
+		"count rows once that several files have, or that a pipe repeats; with --replace, the last file wins")
+	flags.BoolVar(&o.add, "add", false,
+		"add the missing rows also beside other values, files, times or zones; stored rows still count once")
 	flags.BoolVar(&o.again, "again", false, "store everything, including samples that were imported before")
+	cli.CompleteFlag(cmd, "encoding", cli.CompleteValues("windows-1250", "windows-1251", "windows-1252", "utf-16le"))
 	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON,
 		samplefile.FormatInflux, samplefile.FormatPrometheus))
 	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
@@ -119,8 +129,10 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
 	case o.move && o.again:
 		return fault.Field("--move", "is given with --again", "one of them")
+	case o.again && (o.once || o.add):
+		return fault.Field("--again", "is given with --once or --add", "one of them")
 	case o.file.RepeatedHour != "" && !slices.Contains(samplefile.RepeatedHours, o.file.RepeatedHour):
-		return fault.Field("--repeated-hour", "is "+o.file.RepeatedHour, "first, second or both")
+		return fault.Field("--repeated-hour", "is "+o.file.RepeatedHour, "first, second, both or order")
 	case o.decimalComma && o.decimalPoint:
 		return fault.Field("--decimal-comma", "is given with --decimal-point", "one of them")
 	case o.decimalComma:
@@ -128,6 +140,7 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 	case o.decimalPoint:
 		o.file.Decimal = '.'
 	}
+	o.file.Adds = o.add || o.again
 	if s.isSet("header") {
 		if o.file.Header, err = samplefile.ParseHeader(o.header); err != nil {
 			return err

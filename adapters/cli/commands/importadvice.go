@@ -13,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// importAdvice words the stops and warnings of an import, and adds their remedies.
+// importAdvice words the stops of an import, and adds their remedies.
 type importAdvice struct {
 	*session
 
@@ -45,6 +45,14 @@ func doublingProblem(d *inbound.DoublingError) string {
 	case d.Doubling == inbound.OtherTags:
 		return fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
 			plural(m.Count, "row"), show.Abbreviate(m.Tags))
+	case d.Doubling == inbound.Overlap:
+		return overlapProblem(d.Overlaps)
+	case d.Doubling == inbound.OtherZone:
+		return "rows would count twice, because the server has them with their times read in another zone"
+	case d.Doubling == inbound.SharedID:
+		return "the ID and time of " + plural(m.Count, "row") + " repeat" + differences(m) + ", and all would count"
+	case d.Doubling == inbound.OtherTime:
+		return "the ID of " + plural(m.Count, "new row") + " is known at another time, and both would count"
 	case m.Other.Source != inbound.StoredSource:
 		return plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
 	case d.Doubling == inbound.KnownID:
@@ -56,6 +64,15 @@ func doublingProblem(d *inbound.DoublingError) string {
 		"would count twice, but these may be another shop's, or payments of refunds: " + reason
 }
 
+func overlapProblem(o inbound.Overlaps) string {
+	var parts clauses
+	parts.add(o.Common, "the files have "+plural(o.Common, "row")+" in common")
+	parts.add(o.Rival, "an earlier file has other values at the series and time of "+plural(o.Rival, "row"))
+	parts.add(o.Repeated, "a pipe appends its rows, but the server has "+plural(o.Repeated, "row")+" already")
+	parts.add(o.Differing, "the server has other values at the series and time of "+plural(o.Differing, "row"))
+	return strings.Join(parts, "; ")
+}
+
 func differences(m inbound.Matches) string {
 	if len(m.Tags) == 0 {
 		return " at other times"
@@ -63,43 +80,28 @@ func differences(m inbound.Matches) string {
 	return " with other values of " + strings.Join(m.Tags, ", ")
 }
 
-// warnOfMatches names the rows that may have been meant otherwise than they are stored.
-func (a importAdvice) warnOfMatches(found inbound.UploadReply) {
-	warn := func(text string) { a.notef("%s", show.Escape(text)) }
-	shared, elsewhere := a.adviser.AdviseMatches(a.rows, found)
-	if m := found.RepeatedInFile; m.Count > 0 {
-		warn("the ID, time, tags and value of " + plural(m.Count, "row") + " repeat, and count once; " +
-			"if they are items that all count, delete this import, and repeat it without --id" + a.both(m))
-	}
-	if m := found.Shared; m.Count > 0 {
-		warn("the ID and time of " + plural(m.Count, "row") + " repeat" + differences(m) + ", and all count" +
-			a.both(m) + a.text(shared))
-	}
-	if m := found.Elsewhere; m.Count > 0 {
-		warn("the ID of " + plural(m.Count, "new row") + " is known at another time, and both count" +
-			a.both(m) + a.text(elsewhere))
-	}
-	if found.Unchecked {
-		warn("the IDs of a long pipe are not looked for in other series or at other times; import it from a file")
+// noteRepeatedIDs names the rows of a file that count once because of their IDs.
+func (a importAdvice) noteRepeatedIDs(m inbound.Matches) {
+	if m.Count > 0 {
+		a.notef("%s", show.Escape("the ID, time, tags and value of "+plural(m.Count, "row")+" repeat, and count once"+
+			a.both(m)))
 	}
 }
 
-// printAlternatives follows a summary with the commands that read the files in another way. Those that decide a doubt
-// go where its warning went.
+// printAlternatives follows a summary with the commands that import the skipped columns.
 func (a importAdvice) printAlternatives(ctx context.Context, found inbound.UploadReply) error {
 	text := strings.TrimPrefix(a.text(a.adviser.AdviseAlternatives(ctx, a.rows, found)), "\n")
-	switch {
-	case text == "":
-	case len(a.rows.doubts) > 0:
-		a.notef("%s", text)
-	default:
-		return a.outf("%s", text)
+	if text == "" {
+		return nil
 	}
-	return nil
+	return a.outf("%s", text)
 }
 
-// both returns a line for each side of a match.
+// both returns a line for each side of a match, if there is one.
 func (a importAdvice) both(m inbound.Matches) string {
+	if m.Count == 0 {
+		return ""
+	}
 	describe := func(r merge.InputRow) string {
 		text := fmt.Sprintf("\n  %s: %.300s at %s is %v", a.placeOf(r), show.Plain(r.Series.Key()), r.At, r.Value)
 		if !r.ID.IsZero() {
@@ -114,6 +116,8 @@ func (a importAdvice) placeOf(r merge.InputRow) string {
 	switch {
 	case r.Source == inbound.StoredSource:
 		return "stored"
+	case r.Line == 0 && len(a.rows.paths) == 1:
+		return "input"
 	case r.Line == 0:
 		return show.Plain(a.rows.paths[r.Source])
 	}

@@ -92,9 +92,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 	for _, change := range r.Flags {
 		var kept []string
 		if change.Name == "tag" {
+			namesColumns := slices.ContainsFunc(change.Values, p.isColumn)
 			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
-				return !strings.Contains(tag, "=") || slices.Contains(p.columns, tag) ||
-					slices.Contains(change.Values, tag)
+				return (namesColumns && p.isColumn(tag)) || slices.Contains(change.Values, tag)
 			})
 		}
 		values[change.Name] = append(kept, change.Values...)
@@ -118,6 +118,11 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 		}
 	}
 	return strings.Join(words, " ")
+}
+
+// isColumn reports whether a value of --tag is no constant tag.
+func (p remedyPrinter) isColumn(tag string) bool {
+	return !strings.Contains(tag, "=") || slices.Contains(p.columns, tag)
 }
 
 // plainWord matches what a shell takes as it is.

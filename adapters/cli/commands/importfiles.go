@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,7 +41,7 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	}
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
-		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header")
+		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header", "encoding", "once", "add")
 	return s.importHistory(ctx, directories, o)
 }
 
@@ -53,22 +52,20 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	}
 	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: closedDays{before: s.closedBefore(ctx)}}
 	target := &importTarget{session: s, report: report, dryRun: o.dryRun}
-	if o.again {
-		target.salt = rand.Text()
-	}
 	var spool tempFile
 	defer spool.close()
 	rows := &fileRows{
 		session: s, options: o, paths: paths, report: report,
-		databases: map[string]uint32{}, storedTags: map[string]storedTags{},
+		databases: map[string]uint32{}, storedTags: map[string]storedTags{}, copies: pipeCopies{},
 	}
+	defer rows.copies.close()
 	uploader := o.newUploader(target, &spool)
 	reply, err := uploader.Upload(ctx, rows)
 	if target.progress != nil {
 		target.progress.End()
 	}
 	if err != nil && report.Stored() > 0 && !o.dryRun {
-		s.notef("%s had been stored; to resume, import the same rows from files, without --again",
+		s.notef("%s had been stored; to resume, import the same rows without --again, and a pipe with --once",
 			plural(report.Stored(), "sample"))
 		return err
 	}
@@ -77,7 +74,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 		return advice.explain(ctx, err)
 	}
 	report.found = reply
-	advice.warnOfMatches(reply)
+	advice.noteRepeatedIDs(reply.RepeatedInFile)
 	if err := report.print(s, o); err != nil {
 		return err
 	}
@@ -159,9 +156,9 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 	case samplefile.FormatPrometheus:
 		flags = append(flags, "metric", "time-zone", "precision")
 	case formatNative:
-		flags = append(flags, "format", "metric", "time-zone", "precision")
+		flags = append(flags, "format", "metric", "time-zone", "precision", "encoding", "once", "add")
 	case formatParquet:
-		flags = append(flags, "format", "precision")
+		flags = append(flags, "format", "precision", "encoding")
 	default:
 		flags = append(flags, "precision")
 	}

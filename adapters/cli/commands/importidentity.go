@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
@@ -64,8 +63,10 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 		Columns:     f.roles.All,
 		Moves:       f.options.move,
 		IsNew:       f.options.again,
+		CountsOnce:  f.options.once,
+		Adds:        f.options.add,
+		Zone:        f.report.notes.Location,
 	}
-	identity.OfferedZones = offeredZones(f.doubts)
 	for text, keys := range f.report.Metrics {
 		name, err := metric.New(text)
 		if err != nil || !f.roles.IsTable() || f.options.again {
@@ -83,22 +84,6 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 		}
 	}
 	return identity
-}
-
-func offeredZones(doubts []guess.Doubt) map[string]*time.Location {
-	zones := map[string]*time.Location{}
-	for _, d := range doubts {
-		for _, c := range d.Choices {
-			if c.IsCurrent || !c.Sets("time-zone") || len(c.Flags) > 1 {
-				continue
-			}
-			name := c.Flags[0].Values[0]
-			if zone, err := zoneOf("--time-zone", name); err == nil {
-				zones[name] = zone
-			}
-		}
-	}
-	return zones
 }
 
 // isLacking reports whether a metric has series without a tag since the start of the input, or may have.

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -15,75 +14,105 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// input is a file, or a stream such as standard input, which can be read only once.
+// input is a file, or a pipe such as standard input.
 type input struct {
 	*samplefile.File
 	path     string
-	stream   bool
+	stream   bool             // it is a pipe that can be read only once
+	appends  bool             // it is a pipe whose rows are appended
 	modified metric.Timestamp // default timestamp
-	isCopy   bool             // of a stream, in spool
-	spool    tempFile
+	saved    *tempFile        // the content of a pipe, or nil
 	progress *cli.Progress
 	counted  bool // whether the current pass counts toward progress
 
 	relabeler *relabel.Relabeler
 }
 
-// openInput opens the file that the options name. With rereadable, a stream is first copied to a temporary file.
-func openInput(s *session, o samplefile.Options, rereadable bool) (in *input, err error) {
-	in = &input{path: o.Name, stream: true, modified: metric.Timestamp(time.Now().UnixMicro())}
-	from, size := s.stdin, int64(-1)
-	if in.path != "-" {
-		file, err := os.Open(in.path)
-		if err != nil {
+// pipeCopies has the content of pipes, by path, so that advice can read them again.
+type pipeCopies map[string]*tempFile
+
+func (c pipeCopies) close() {
+	for _, saved := range c {
+		saved.close()
+	}
+}
+
+// openInput opens the file that the options name. A pipe is first saved in copies if it has a table or Parquet, or if
+// it is to be read like a file.
+func openInput(s *session, o samplefile.Options, copies pipeCopies, likeFile bool) (in *input, err error) {
+	in = &input{path: o.Name, saved: copies[o.Name], modified: metric.Timestamp(time.Now().UnixMicro())}
+	if in.saved != nil || !isPipe(in.path) {
+		return in, in.openFile(s, o)
+	}
+	from := s.stdin
+	if in.path != "-" { // It stays open until the process exits.
+		if from, err = os.Open(in.path); err != nil {
 			return nil, err
 		}
-		defer func() {
-			if !in.stream {
-				err = errors.Join(err, file.Close())
-			}
-		}()
-		info, err := file.Stat()
-		if err != nil {
-			return nil, err
-		}
-		from = file
-		if info.Mode().IsRegular() { // otherwise a pipe, which stays open until the process exits
-			in.stream, size = false, info.Size()
-			if in.modified, err = metric.TimestampOf(info.ModTime()); err != nil {
-				return nil, err
-			}
-		}
+	}
+	save := func(content io.Reader) (func() (io.ReadCloser, error), error) {
+		in.saved, in.stream = &tempFile{}, false
+		copies[in.path] = in.saved
+		_, err := io.Copy(in.saved, content)
+		return in.open, err
 	}
 	buffered := bufio.NewReader(from)
-	magic, _ := buffered.Peek(len(samplefile.ParquetMagic)) // reading the input encounters an error again
-	isParquet := string(magic) == samplefile.ParquetMagic
-	if in.stream && (rereadable || isParquet) {
-		in.stream = false
-		in.isCopy = true
-		if size, err = io.Copy(&in.spool, buffered); err != nil {
+	if likeFile || isParquet(buffered) {
+		if _, err := save(buffered); err != nil {
 			return in, err
 		}
+		return in, in.openFile(s, o)
 	}
-	if isParquet {
-		in.progress = cli.NewProgress(s.stderr, -1)
-		return in, in.openParquet(o)
-	}
-	in.progress = cli.NewProgress(s.stderr, size)
-	if in.stream {
-		in.File, err = samplefile.Stream(buffered, o)
-	} else {
-		in.File, err = samplefile.Open(in.open, o)
-	}
+	in.stream, in.appends, in.progress = true, true, cli.NewProgress(s.stderr, -1)
+	in.File, err = samplefile.Stream(buffered, o, save)
 	return in, err
 }
 
-func (in *input) openParquet(o samplefile.Options) (err error) {
-	file := in.spool.file
-	if file == nil {
-		if file, err = os.Open(in.path); err != nil {
+// isPipe reports whether a file cannot be read again.
+func isPipe(path string) bool {
+	info, err := os.Stat(path)
+	return path == "-" || err != nil || !info.Mode().IsRegular()
+}
+
+func isParquet(content *bufio.Reader) bool {
+	magic, _ := content.Peek(len(samplefile.ParquetMagic)) // reading the input encounters an error again
+	return string(magic) == samplefile.ParquetMagic
+}
+
+// openFile opens a regular file, or the copy of a pipe.
+func (in *input) openFile(s *session, o samplefile.Options) error {
+	size := int64(-1)
+	if in.saved == nil {
+		info, err := os.Stat(in.path)
+		if err != nil {
 			return err
 		}
+		if in.modified, err = metric.TimestampOf(info.ModTime()); err != nil {
+			return err
+		}
+		size = info.Size()
+	}
+	content, err := in.open()
+	if err != nil {
+		return err
+	}
+	hasParquet := isParquet(bufio.NewReader(content))
+	_ = content.Close() // only read
+	if hasParquet {
+		in.progress = cli.NewProgress(s.stderr, -1)
+		return in.openParquet(o)
+	}
+	in.progress = cli.NewProgress(s.stderr, size)
+	in.File, err = samplefile.Open(in.open, o)
+	return err
+}
+
+func (in *input) openParquet(o samplefile.Options) (err error) {
+	var file *os.File
+	if in.saved != nil {
+		file = in.saved.file
+	} else if file, err = os.Open(in.path); err != nil {
+		return err
 	}
 	if in.File, err = samplefile.OpenParquet(file, o); err != nil {
 		_ = file.Close() // only read
@@ -92,8 +121,8 @@ func (in *input) openParquet(o samplefile.Options) (err error) {
 }
 
 func (in *input) open() (io.ReadCloser, error) {
-	if in.isCopy {
-		return io.NopCloser(io.NewSectionReader(&in.spool, 0, math.MaxInt64)), nil
+	if in.saved != nil {
+		return io.NopCloser(io.NewSectionReader(in.saved, 0, math.MaxInt64)), nil
 	}
 	file, err := os.Open(in.path)
 	if err != nil || !in.counted {

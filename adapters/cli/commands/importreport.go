@@ -26,38 +26,6 @@ type importReport struct {
 	found       inbound.UploadReply
 	expired     samplefile.Skipped
 	annotations int // conflicts of exemplars and metadata
-	shared      int // rows that an earlier file has, too
-
-	// The last ties of a request may continue in the next one.
-	tie        merge.InputRow
-	firstFiles map[float64]uint32 // of its values
-}
-
-// countShared looks for overlapping files in the rows of a request, whose ties are in the order of the files.
-func (r *importReport) countShared(rows []merge.InputRow) {
-	for len(rows) > 0 && rows[0].Mode == merge.Union {
-		n := 1
-		for n < len(rows) && rows[n].IsTied(rows[0]) {
-			n++
-		}
-		ties := rows[:n]
-		rows = rows[n:]
-		if r.firstFiles == nil || !r.tie.IsTied(ties[0]) {
-			if len(rows) > 0 && ties[0].Source == ties[n-1].Source {
-				continue
-			}
-			r.tie, r.firstFiles = ties[0], map[float64]uint32{}
-		}
-		for _, row := range ties {
-			switch file, seen := r.firstFiles[row.Value]; {
-			case !row.ID.IsZero():
-			case !seen:
-				r.firstFiles[row.Value] = row.Source
-			case file != row.Source:
-				r.shared++
-			}
-		}
-	}
 }
 
 // add adds the response to a request with this first row.
@@ -92,20 +60,18 @@ func (r *importReport) print(s *session, o *importOptions) error {
 	if arrays := r.notes.Arrays; len(arrays) > 0 {
 		s.warn([]string{samplefile.SkippedArrays(arrays)})
 	}
-	if r.shared > 0 {
-		s.warn([]string{"the files have " + plural(r.shared, "row") + " in common, and every copy counts; " +
-			"if they are overlapping exports, import them one by one with --replace, the newest last"})
+	if h := r.notes.OnlyHeaders; h.Count > 0 {
+		s.notef(
+			"%s",
+			show.Escape(inFile(s, h.File, fmt.Errorf("the file has only a header, on line %d", h.Line)).Error()),
+		)
 	}
-	if r.Differing > 0 {
-		s.warn([]string{"the server has other samples at the series and time of " + plural(r.Differing, "new row") +
-			", and both count; --replace corrects samples"})
+	if r.Differing > 0 && !o.add { // They were stored after the check.
+		s.warn([]string{"the server has got other samples at the series and time of " + plural(r.Differing, "new row") +
+			" meanwhile, and both count; --replace corrects samples"})
 	}
 	if o.replace && !o.move && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
-	}
-	if o.replace && r.Replaced > r.Overwritten {
-		s.warn([]string{"the input has more rows than it replaces at some times, and all count; " +
-			"if its files overlap, import them again one by one"})
 	}
 	return s.printSummary(r.summary()+r.details(s, o), o.dryRun, r.err())
 }
@@ -180,12 +146,10 @@ func (r *importReport) summary() string {
 	left.add(notes.OtherTables.Count, plural(notes.OtherTables.Count, "row")+" of later tables")
 	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
 	left.add(r.found.Superseded, plural(r.found.Superseded, "sample")+" that later lines replace")
+	left.add(r.found.Common, plural(r.found.Common, "sample")+" that another file has or replaces")
 	left.add(notes.Strings.Count, plural(notes.Strings.Count, "text field"))
 	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored))
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	parts.add(len(notes.Zone), "times taken as "+notes.Zone)
-	if notes.Windows1252 {
-		parts = append(parts, "text read as Windows-1252")
-	}
 	return show.Plain(strings.Join(parts, "; "))
 }

@@ -23,7 +23,7 @@ import (
 // shownMax is how many samples of a file --dry-run shows.
 const shownMax = 10
 
-// pipePartRows is about how many points of line protocol from a pipe wait for each other.
+// pipePartRows is about how many rows of a pipe that may never end wait for each other.
 const pipePartRows = 10_000
 
 // fileRows implements inbound.ImportInput.
@@ -38,10 +38,10 @@ type fileRows struct {
 	columnTags  []string
 	roles       guess.Roles      // of the last table
 	rolesDiffer bool             // between the tables
-	doubts      []guess.Doubt    // of which the import has warned
 	extensions  guess.Extensions // of the last table
 
-	streamed  []*input
+	copies    pipeCopies
+	streamed  []*input          // native exports
 	databases map[string]uint32 // of line protocol, numbered from 0
 	records   uint32            // of native exports
 	file      uint32            // index in paths of the one being read
@@ -53,7 +53,7 @@ func (o *importOptions) modeOf(in *input) merge.Mode {
 		return merge.Restore
 	case in.Format == samplefile.FormatInflux || o.replace:
 		return merge.Replace
-	case in.stream || o.again:
+	case in.appends || o.again:
 		return merge.Append
 	}
 	return merge.Union
@@ -86,7 +86,9 @@ func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
 		earlier, isEarlier := f.report.Metrics[name]
 		return slices.Concat(stored.keys, sortedKeys(earlier)), stored.exists || isEarlier
 	}
-	return openInput(f.session, options, f.options.replace || f.options.move)
+	o := f.options
+	hasFiles := slices.ContainsFunc(f.paths, func(path string) bool { return !isPipe(path) })
+	return openInput(f.session, options, f.copies, o.replace || o.move || o.once || o.add || hasFiles)
 }
 
 func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.InputRow) error) (err error) {
@@ -99,7 +101,6 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	}
 	f.noteTags(in)
 	f.extensions = in.Extensions()
-	f.warnOf(in, in.Doubts())
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
 		return fault.New(fault.Invalid, "invalid_file", "a native export takes no --replace, --again or "+
@@ -107,7 +108,7 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	case mode == merge.Restore && !in.stream:
 		f.streamed = append(f.streamed, in)
 		return in.EachRecord(func(rawdata.Run) error { return ctx.Err() })
-	case mode != merge.Replace && in.stream:
+	case mode == merge.Restore:
 		f.streamed = append(f.streamed, in)
 		return nil
 	}
@@ -119,27 +120,11 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	})
 }
 
-// warnOf prints the problems of doubts. Their choices follow the summary.
-func (f *fileRows) warnOf(in *input, doubts []guess.Doubt) {
-	f.doubts = append(f.doubts, doubts...)
-	for _, d := range doubts {
-		f.session.notef("%s", show.Escape(inFile(f.session, in.path, d.Problem).Error()))
-	}
-}
-
 // Stream implements inbound.ImportInput.
-func (f *fileRows) Stream(ctx context.Context, visit func(merge.InputRow) error) error {
+func (f *fileRows) Stream(_ context.Context, visit func(merge.InputRow) error) error {
 	for _, in := range f.streamed {
 		f.file = uint32(slices.Index(f.paths, in.path))
-		each := f.eachSample
-		if in.Format == formatNative {
-			each = f.eachStored
-		} else if !f.options.again && !f.options.dryRun {
-			f.session.notef(
-				"identical input within an hour is stored only once, even if it was deleted since; see --again",
-			)
-		}
-		if err := errors.Join(each(ctx, in, visit), in.Close()); err != nil {
+		if err := errors.Join(f.eachStored(in, visit), in.Close()); err != nil {
 			return inFile(f.session, in.path, err)
 		}
 	}
@@ -155,7 +140,7 @@ func inFile(s *session, path string, err error) error {
 }
 
 // eachStored visits the rows of a native export.
-func (f *fileRows) eachStored(_ context.Context, in *input, visit func(merge.InputRow) error) error {
+func (f *fileRows) eachStored(in *input, visit func(merge.InputRow) error) error {
 	return in.EachRecord(func(run rawdata.Run) (err error) {
 		if run.Series.Name().String() != metric.MetadataName {
 			if run.Series, err = in.relabeler.Series(run.Series); err != nil {
@@ -188,6 +173,7 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 	}
 	shown := &show.Table{Columns: []string{"line", "time", "metric", "value", "tags"}}
 	var last metric.Timestamp
+	isEndless := in.stream && len(f.paths) == 1
 	for count, partEnd := 0, pipePartRows; ctx.Err() == nil; count++ {
 		one, err := in.Next()
 		if errors.Is(err, io.EOF) {
@@ -199,9 +185,10 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		if err != nil {
 			return err
 		}
-		// A collector's pipe is stored as it arrives, in parts that divide no microsecond.
-		if r.IsPoint && in.stream && len(f.paths) == 1 && len(f.databases) == 0 && count >= partEnd &&
-			(r.At != last || !one.Timed()) {
+		// A collector's pipe is stored as it arrives, in parts that divide no microsecond. Rows that must be compared
+		// with stored samples wait for the end.
+		isEndless = isEndless && (r.IsPoint || !one.Timed() || f.options.again)
+		if isEndless && len(f.databases) == 0 && count >= partEnd && (r.At != last || !one.Timed()) {
 			r.BeginsPart, partEnd = true, count+pipePartRows
 			in.modified = metric.Timestamp(time.Now().UnixMicro())
 		}
@@ -218,7 +205,6 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		}
 	}
 	f.report.notes.Add(in.Notes(), in.path)
-	f.warnOf(in, in.DoubtsOfValues())
 	if !f.options.dryRun || ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -228,7 +214,7 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, err error) {
 	r = merge.InputRow{Mode: f.options.modeOf(in), IsPoint: in.Format == samplefile.FormatInflux, Nanos: one.Nanos}
 	sample := one.At(in.modified)
-	if r.Mode == merge.Append && in.stream {
+	if r.Mode == merge.Append && in.appends {
 		sample = one.At(merge.Untimed)
 		want, name := f.options.file.Metric, one.Series().Name().String()
 		if want != "" && want != name && in.Format == formatNDJSON && !in.IsTable() {

@@ -3,7 +3,6 @@ package commands
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/url"
@@ -20,30 +19,25 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
+// errEnough ends a scan.
+var errEnough = errors.New("enough samples")
+
 // importTarget implements outbound.ImportTarget by POST /import, and adds up the responses.
 type importTarget struct {
 	*session
 	report   *importReport
 	progress *cli.Progress
 	dryRun   bool
-	isBlind  bool   // a comparison has failed
-	salt     string // makes the idempotency keys differ from those of other runs
-	appended int    // requests
+	isBlind  bool // a comparison has failed
 	buffer   []merge.InputRow
 }
 
 // Send implements outbound.ImportTarget.
 func (t *importTarget) Send(ctx context.Context, rows []merge.InputRow) error {
-	if t.progress == nil { // The files have had theirs.
-		t.progress = cli.NewProgress(t.stderr, -1)
-	}
-	t.report.countShared(rows)
 	key := ""
-	// The key covers skipped rows, too, so that equal input has equal keys. Events with IDs need none.
+	// The key lets only a retry of this request count once. Events with IDs need none.
 	if rows[0].Mode == merge.Append && slices.ContainsFunc(rows, func(r merge.InputRow) bool { return r.ID.IsZero() }) {
-		body, _ := native.EncodeRequest(rows)
-		t.appended++
-		key = fmt.Sprintf("import-%s-%d-%x", t.salt, t.appended, sha256.Sum256(body))
+		key = rand.Text()
 	}
 	return t.store(ctx, rows, key)
 }
@@ -69,8 +63,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 	} else {
 		result, err = t.post(ctx, open, client.Request{Key: key, Query: url.Values{}})
 	}
-	// The server holds the key of a rejected request. Another is safe only if no later import uses the first.
-	if key != "" && t.salt != "" && t.report.closed.learn(err) {
+	if key != "" && t.report.closed.learn(err) { // The server holds the key of a rejected request.
 		return t.store(ctx, rows, rand.Text())
 	}
 	if err != nil {
@@ -126,6 +119,9 @@ func (t *importTarget) post(
 	if !slices.ContainsFunc(rows, func(r merge.InputRow) bool { return !r.IsPoint }) {
 		r.Query.Set("points", "true")
 	}
+	if t.progress == nil { // The files have had theirs.
+		t.progress = cli.NewProgress(t.stderr, -1)
+	}
 	t.progress.Count(int64(len(body)))
 	return t.Import(ctx, rows[0].Mode, r)
 }
@@ -152,12 +148,68 @@ func (t *importTarget) Scan(
 	return t.tolerate(ctx, err)
 }
 
-// Count implements outbound.ImportTarget.
-func (t *importTarget) Count(ctx context.Context, selection guess.Selection) (total int, err error) {
+// Compare implements outbound.ImportTarget.
+func (t *importTarget) Compare(ctx context.Context, rows []merge.InputRow) (present, differing int, err error) {
+	var result client.ImportResponse
+	err = t.check(ctx, func() (err error) {
+		result, err = t.post(ctx, rows, client.Request{Query: url.Values{"dry_run": {"true"}}})
+		return err
+	})
+	return result.Present, result.Differing, err
+}
+
+// ScanFirst implements outbound.ImportTarget.
+func (t *importTarget) ScanFirst(ctx context.Context, s guess.Selection, limit int, visit func(rawdata.Run)) error {
+	query := queryOf(s)
+	query.Set("metric", s.Metrics[0])
+	query.Set("format", formatNative)
+	var runs []rawdata.Run // A repeated read must not visit them twice.
+	err := t.check(ctx, func() error {
+		runs = nil
+		values := 0
+		err := t.EachPage(ctx, query, limit, func(page client.Page) error {
+			err := eachRecord(page.Body, func(r rawdata.Run) error {
+				r.Times, r.Values = slices.Clone(r.Times), slices.Clone(r.Values)
+				runs = append(runs, r)
+				values += len(r.Values)
+				return nil
+			})
+			if err == nil && values >= limit { // A page may be short or empty.
+				return errEnough
+			}
+			return err
+		})
+		if errors.Is(err, errEnough) {
+			return nil
+		}
+		return err
+	})
+	for _, r := range runs {
+		visit(r)
+	}
+	return err
+}
+
+// check runs a read that precedes the writes. Like them, it outlasts a failover.
+func (t *importTarget) check(ctx context.Context, read func() error) error {
+	isTransient := func(err error) bool { return client.IsBusy(err) && !isArchiveFailure(err) && !t.dryRun }
+	if err := client.Retry(ctx, isTransient, read); err != nil && !client.IsAbsent(err) {
+		return t.tolerate(ctx, err)
+	}
+	return nil
+}
+
+func queryOf(selection guess.Selection) url.Values {
 	query := url.Values{"from": {selection.From.String()}, "to": {selection.To.String()}}
 	for _, tag := range selection.Tags {
 		query.Add("tag."+tag.Key, tag.Value)
 	}
+	return query
+}
+
+// Count implements outbound.ImportTarget.
+func (t *importTarget) Count(ctx context.Context, selection guess.Selection) (total int, err error) {
+	query := queryOf(selection)
 	for _, name := range selection.Metrics {
 		count, err := t.countSamples(ctx, name, query)
 		if err != nil && !client.IsAbsent(err) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -29,7 +28,6 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 		NamesIDs:     o.file.ID != "",
 		Roles:        f.roles,
 		RolesDiffer:  f.rolesDiffer,
-		Doubts:       f.doubts,
 		Extensions:   f.extensions,
 		Rows:         merge.Region{Footprint: r.Footprint, From: r.First, To: r.Last, Samples: r.Samples - r.Expired},
 		StoredTags:   keys,
@@ -37,12 +35,6 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 		Present:      r.Present,
 		ClosedBefore: r.closed.before,
 	}
-}
-
-// isPipe reports whether a file cannot be read again.
-func isPipe(path string) bool {
-	info, err := os.Stat(path)
-	return path == "-" || err != nil || !info.Mode().IsRegular()
 }
 
 // Try implements inbound.ImportInput.
@@ -58,7 +50,10 @@ func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 		return stored.keys, stored.exists
 	}
 	for _, options.Name = range f.paths {
-		in, err := openInput(f.session, options, false)
+		if isPipe(options.Name) && f.copies[options.Name] == nil {
+			continue
+		}
+		in, err := openInput(f.session, options, f.copies, false)
 		if err == nil && in.IsTable() {
 			err = in.Restart()
 			for err == nil {

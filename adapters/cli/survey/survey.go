@@ -22,12 +22,24 @@ type Survey struct {
 	Cutoffs     metric.Cutoffs // older samples can't be stored
 	Expired     int            // number of such samples
 
-	series map[uint64]bool // by hash
+	series  map[uint64]bool                    // by hash
+	cutoffs map[metric.Metric]metric.Timestamp // of the first metrics, since rules are patterns
 }
 
 // IsExpired reports whether a row is outside the retention.
 func (s *Survey) IsExpired(r merge.InputRow) bool {
-	return (len(s.Cutoffs.Rules) > 0 || r.At < s.Cutoffs.Default) && r.At < s.Cutoffs.Of(r.Series.Name())
+	if len(s.Cutoffs.Rules) == 0 && r.At >= s.Cutoffs.Default {
+		return false
+	}
+	name := r.Series.Name()
+	cutoff, known := s.cutoffs[name]
+	if !known {
+		cutoff = s.Cutoffs.Of(name)
+		if len(s.cutoffs) < seriesCountedMax {
+			s.cutoffs[name] = cutoff
+		}
+	}
+	return r.At < cutoff
 }
 
 // New returns an empty survey.
@@ -35,6 +47,7 @@ func New(cutoffs metric.Cutoffs) Survey {
 	return Survey{
 		Cutoffs: cutoffs, First: metric.TimestampMax, Last: metric.TimestampMin,
 		series: map[uint64]bool{}, Metrics: map[string]map[string]bool{}, Tags: map[string]bool{},
+		cutoffs: map[metric.Metric]metric.Timestamp{},
 	}
 }
 

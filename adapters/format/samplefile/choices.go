@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
-// choicesMax bounds the columns that a Doubt offers for one role.
+// choicesMax bounds the columns that a stop offers for one role.
 const choicesMax = 5
 
 var (
@@ -33,13 +33,18 @@ func (c *columns) used() guess.Roles {
 // valueChoices offers each of these columns as the only one with values.
 func (c *columns) valueChoices(at []int) (choices []guess.Choice) {
 	for _, name := range c.namesOf(at[:min(len(at), choicesMax)]) {
-		choice := guess.NewChoice("if "+quote(name)+" has the values", "value", name)
-		if c.hasTags {
-			choice = c.used().WithValues(name).Choice(choice.Meaning)
-		}
-		choices = append(choices, choice)
+		choices = append(choices, c.namingValues("if "+quote(name)+" has the values", []string{name}))
 	}
 	return choices
+}
+
+// namingValues returns the choice of some value columns. The tags of events stay inferred, because named ones tell
+// events apart.
+func (c *columns) namingValues(meaning string, names []string) guess.Choice {
+	if !c.hasTags || c.hasIDs {
+		return guess.NewChoice(meaning, "value", names...)
+	}
+	return c.used().WithValues(names...).Choice(meaning)
 }
 
 // timeChoices offers the columns that may have times.

@@ -1,6 +1,7 @@
 package samplefile
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,8 +18,10 @@ import (
 // columns holds the roles of a table's columns. Columns that appear in no field are ignored.
 type columns struct {
 	names           []string
-	times           []int // one column, or a date column and a time-of-day column
+	times           []int // one column, or a date column and those with the time of day
 	hourly          bool  // the second time column holds hours
+	continuesClock  bool  // the first time column has a time of day, and the others have further parts of it
+	clockDigits     int   // of the second time column; see respellClock
 	values          []valueColumn
 	tags            []int
 	metric          int // the column with the metric name, or -1
@@ -28,7 +31,7 @@ type columns struct {
 	roles           []role // of numeric columns
 	export          bool   // the table is a RaftMetrics export
 	hasIDs          bool   // the rows are events
-	warnings        []guess.Doubt
+	gaplessTimes    []int  // other columns with times
 	extensions      guess.Extensions
 	undecided       []int // numeric columns that are taken as tags only to advise that
 	hasUndecidedKey bool  // one of them tells rows with equal times apart
@@ -215,18 +218,23 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 	}, func(stats []columnStats, o Options) error {
 		c.hasTags = true
 		if len(c.undecided) > 0 {
+			if len(except(c.namesOf(c.undecided), c.namesOf(c.withParts(stats)))) == 0 {
+				return cmp.Or(c.checkClockParts(stats, o, l.rows), c.askForTags(stats))
+			}
 			return c.askForTags(stats)
 		}
 		c.findSkipped(stats, o)
-		c.warnOfValues(stats, o)
-		c.warnOfUnits(stats, o)
-		if err := c.checkMidnight(stats, o, l.rows); err != nil {
-			return err
-		}
-		if err := c.checkEarlierMidnight(stats, o); err != nil {
-			return err
-		}
-		return c.checkTimeColumn(stats, o, l.rows)
+		c.findGaplessTimes(stats)
+		return cmp.Or(
+			c.checkInfluxQL(l, o),
+			c.checkTimeColumn(stats, o, l.rows),
+			c.checkMidnight(stats, o, l.rows),
+			c.checkClockParts(stats, o, l.rows),
+			c.checkEarlierMidnight(o),
+			c.checkValues(stats, o),
+			c.checkUnknownUnits(stats, o),
+			c.checkParties(stats, o),
+		)
 	}}
 	switch {
 	case l.annotated && o.infersColumns():
@@ -264,6 +272,11 @@ func (c *columns) findTimes(stats []columnStats, o Options) (err error) {
 	if len(o.Times) > 0 {
 		c.times, err = c.find("--time", o.Times...)
 		c.hourly = len(c.times) == 2 && isDateOnly(stats[c.times[0]]) && stats[c.times[1]].isHours(c.names[c.times[1]])
+		if len(c.times) > 1 {
+			second := stats[c.times[1]]
+			c.continuesClock = hasClock(stats[c.times[0]]) && (second.isSixtieths() || second.isHalfDays())
+			c.clockDigits = second.clockDigits()
+		}
 		return err
 	}
 	at := c.likeliestTimeColumn(stats)

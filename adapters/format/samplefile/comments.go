@@ -3,7 +3,10 @@ package samplefile
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 // isHashed reports whether a row begins with a # outside quotes.
@@ -79,4 +82,16 @@ func (c commentRule) isComment(r row) bool {
 func (c commentRule) fits(r row) bool {
 	hasNumber := func(cell string) bool { return isNumber(strings.TrimSpace(cell)) }
 	return r.hasTimeAfterFirst() || (len(r.cells) >= c.width && slices.ContainsFunc(r.cells[1:], hasNumber))
+}
+
+// checkComment stops at a comment that may be a row whose first cell begins with #, such as an order or a channel.
+func (t *table) checkComment(r row) error {
+	isRow := len(r.cells) >= t.comments.width && !strings.HasPrefix(r.cells[0], "# ") && isData(r.cells[1:], isTime)
+	if !isRow || t.annotated || t.options.SkipText || t.columns.times[0] == 0 {
+		return nil
+	}
+	return doubt([]guess.Choice{
+		guess.NewChoice("if such lines are rows", "no-comments", "true"),
+		guess.NewChoice("if they are comments", "skip-text", "true"),
+	}, "line ", strconv.Itoa(t.rows.first), " begins with ", quote(r.cells[0]), ", and may be a row or a comment")
 }

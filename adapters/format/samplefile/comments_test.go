@@ -38,9 +38,6 @@ func TestRowsThatBeginWithHash(t *testing.T) {
 	// Rows that are commented out.
 	f("time,total|2025-11-27,1|#2025-11-28,2|# 2025-11-29,3", "1", 2, 3)
 	f("start,end,total|2025-11-27,2025-11-28,1|#2025-11-28,2025-11-29,2", "1", 1, 3)
-	f(header+"web1,2025-11-27,1|#web2,2025-11-28,2|# web1,2025-11-29,3", "1", 2, 3)
-	f("meter_id,time,total|#1001,2025-11-27,1|1002,2025-11-28,2", "2", 1, 2)
-	f(header+"web,2025-11-27,1|#10.0.0.7,2025-11-28,9|#2nd floor,2025-11-28,9|db,2025-11-29,3", "1 3", 2, 3)
 	f(header+"web,2025-11-27,1|#2 sensor replaced, offset, 0.5|web,2025-11-29,3", "1 3", 1, 3)
 	f("#Logger,x,y|#1 calibrated,2025-01-01,0.5|time,temp,hum|2025-11-27,1,40", "1 40", 0, 0)
 	f("#2025-01-01,2025-02-01,30|time,total|2025-11-27,1", "1", 0, 0)
@@ -48,7 +45,14 @@ func TestRowsThatBeginWithHash(t *testing.T) {
 
 	f(header+"#1001,2025-11-27,1|3M Europe,2025-11-28,2|#1003,2025-11-29,3", "1 2 3", 0, 0)
 	f("time,total|1764201600.5,1|#1764201660,2|1764201720.5,3", "1 3", 1, 3)
+
+	// These may be rows, and stop without the option.
+	o.SkipText = true
+	f(header+"web1,2025-11-27,1|#web2,2025-11-28,2|# web1,2025-11-29,3", "1", 2, 3)
+	f("meter_id,time,total|#1001,2025-11-27,1|1002,2025-11-28,2", "2", 1, 2)
+	f(header+"web,2025-11-27,1|#10.0.0.7,2025-11-28,9|#2nd floor,2025-11-28,9|db,2025-11-29,3", "1 3", 2, 3)
 	f(header+"28FF01,2025-11-27,1|#280002,2025-11-28,2|28FF03,2025-11-29,3", "1 3", 1, 3)
+	o.SkipText = false
 	o.NoComments = true
 	f(header+"#1001,2025-11-27,1|1002,2025-11-28,2|#x,2025-11-29,3", "1 2 3", 0, 0)
 	o.NoComments = false

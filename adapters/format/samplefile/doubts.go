@@ -14,9 +14,10 @@ func except(names, omitted []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(omitted, name) })
 }
 
-// Apply returns the options with the flags of a Doubt's choice. Constant tags do not affect how a file is read.
+// Apply returns the options with the flags of a choice. Constant tags do not affect how a file is read.
 func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, error)) (_ Options, err error) {
 	o.keepsSeries = true
+	o.decided = c.Decides
 	for _, flag := range c.Flags {
 		switch flag.Name {
 		case "header":
@@ -24,6 +25,7 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 		case "time":
 			o.Times = flag.Values
 		case "value":
+			o.advisedValues = except(flag.Values, o.Values)
 			o.Values = flag.Values
 		case "tag":
 			o.advisedTags = except(flag.Values, o.Tags)
@@ -36,6 +38,12 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 			o.RepeatedHour = flag.Values[0]
 		case "time-zone":
 			o.Zone, err = zoneOf(flag.Values[0])
+		case "encoding":
+			o.Encoding = flag.Values[0]
+		case "add":
+			o.Adds = true
+		case "no-comments":
+			o.NoComments = true
 		case "skip-text":
 			o.SkipText = true
 		case "decimal-point":
@@ -52,11 +60,16 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 	return o, nil
 }
 
-func stop(problem error, choices ...guess.Choice) error {
-	return &guess.DoubtError{Doubt: guess.Doubt{Problem: problem, Choices: choices}}
+// decidesByTags reports whether named tags answer a doubt: the user has named them, or a choice about this doubt has.
+func (o Options) decidesByTags(doubt string) bool {
+	return len(except(o.Tags, o.advisedTags)) > 0 || slices.Contains(o.decided, doubt)
 }
 
-// doubt returns a Doubt whose problem is a sentence.
-func doubt(choices []guess.Choice, problem ...string) guess.Doubt {
-	return guess.Doubt{Problem: fault.New(fault.Invalid, "invalid_file", strings.Join(problem, "")), Choices: choices}
+func stop(problem error, choices ...guess.Choice) error {
+	return &guess.DoubtError{Problem: problem, Choices: choices}
+}
+
+// doubt returns a stop whose problem is a sentence.
+func doubt(choices []guess.Choice, problem ...string) error {
+	return stop(fault.New(fault.Invalid, "invalid_file", strings.Join(problem, "")), choices...)
 }

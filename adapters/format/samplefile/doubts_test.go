@@ -11,12 +11,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
-// judge describes the roles of a table whose lines are separated by |, or its stop, and the first choice of each doubt.
+// judge describes the roles of a table whose lines are separated by |, or the first choice of its stop.
 func judge(content string, o samplefile.Options) string {
 	f, err := samplefile.Open(func() (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader(strings.ReplaceAll(content, "|", "\n"))), nil
 	}, o)
-	first := func(d guess.Doubt) string {
+	first := func(d *guess.DoubtError) string {
 		if len(d.Choices) == 0 {
 			return ": " + d.Problem.Error()
 		}
@@ -27,16 +27,12 @@ func judge(content string, o samplefile.Options) string {
 		return text.String()
 	}
 	if d, is := errors.AsType[*guess.DoubtError](err); is {
-		return "stop" + first(d.Doubt)
+		return "stop" + first(d)
 	} else if err != nil {
 		return err.Error()
 	}
 	r := f.Roles()
-	words := []string{strings.Join(r.Times, ",") + "/" + strings.Join(r.Values, ",") + "/" + strings.Join(r.Tags, ",")}
-	for _, d := range f.Doubts() {
-		words = append(words, "warn"+first(d))
-	}
-	return strings.Join(words, " ")
+	return strings.Join(r.Times, ",") + "/" + strings.Join(r.Values, ",") + "/" + strings.Join(r.Tags, ",")
 }
 
 func TestDoubts(t *testing.T) {
@@ -56,22 +52,22 @@ func TestDoubts(t *testing.T) {
 	// Identifiers and amounts.
 	const customers = "order,date,customer,cents|1,2025-11-27,04711,10|2,2025-11-28,04711,20"
 	f(events, customers, "date/cents/customer")
-	f(valued, customers, "date/cents/ warn --tag customer --value cents")
+	f(valued, customers, "stop --tag customer --value cents")
 	f(plain, "date,Invoice No,cents|2025-11-27,17,10|2025-11-28,18,20", "date/cents/Invoice No")
 	f(plain, "date,user,system|2025-11-27,17,10|2025-11-28,18,20", "date/user,system/")
-	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "date/month,v/ warn --tag  --value month")
+	f(plain, "date,month,v|2025-01-27,01,10|2025-01-28,01,20", "stop --tag  --value month")
 	f(plain, "date,direction|2025-11-27,045|2025-11-28,180", "date/direction/")
 	f(
 		events,
 		"order,date,cents,items|1,2025-11-27,10,1|2,2025-11-28,20,3",
-		"date/cents,items/ warn --tag  --value cents",
+		"stop --value cents",
 	)
 	f(plain, "date,total,items|2025-11-27,25.00 USD,1|2025-11-28,5.00 USD,3", "stop --value total")
 
 	// Units that are not listed.
 	cells := func(a, b string) string { return "date,x,v|2025-11-27," + a + ",1.5|2025-11-28," + b + ",2.5" }
-	f(plain, cells("21.7*C", "-0.5*C"), "date/v/x warn --tag  --value v,x")
-	f(plain, cells("12.5 ug/m3", "13 ug/m3")+"|2025-11-29,error,3", "date/v/x warn --tag  --value v,x")
+	f(plain, cells("21.7*C", "-0.5*C"), "stop --tag  --value v,x")
+	f(plain, cells("12.5 ug/m3", "13 ug/m3")+"|2025-11-29,error,3", "stop --tag  --value v,x")
 	f(samplefile.Options{Tags: []string{"x"}}, cells("21.7*C", "21.8*C"), "date/v/x")
 	for _, tags := range [][2]string{
 		{"2.5in", "2.5in"}, {"4th", "5th"}, {"1.2-beta", "1.3-beta"}, {"802.11n", "802.11ac"}, {"1.x", "2.x"},
@@ -92,17 +88,17 @@ func TestDoubts(t *testing.T) {
 	// Time columns.
 	const period = "order,billed,used,cents|a,2025-11-01,2025-11-27,1|b,2025-11-01,2025-11-28,2"
 	f(valued, period, "stop --time used")
-	f(valued, strings.Replace(period, "billed", "date", 1), "date/cents/ warn --time date")
+	f(valued, strings.Replace(period, "billed", "date", 1), "stop --time date")
 	f(
 		plain,
 		"host,scraped,booted,v|a,2025-11-01,2025-10-27,1|b,2025-11-01,2025-10-28,2",
-		"scraped/v/host warn --time scraped",
+		"stop --time scraped",
 	)
 	f(plain, "host,time,booted,v|a,2025-11-01,2025-10-27,1|b,2025-11-01,2025-10-28,2", "time/v/host")
 	f(valued, "order,bill/InvoiceId,used,cents|a,1873450921,2025-11-27,1", "used/cents/bill/InvoiceId")
 	f(plain, "date_id,v|20251127,1", "date_id/v/")
 
-	f(plain, "Ordered,Shipped,v|2025-11-01,2025-11-03,1.5|2025-11-01,2025-11-04,2.5", "Ordered/v/ warn --time Ordered")
+	f(plain, "Ordered,Shipped,v|2025-11-01,2025-11-03,1.5|2025-11-01,2025-11-04,2.5", "stop --time Ordered")
 	f(plain, "Country,Year,v|Peru,1885,1.5|Peru,1886,2.5", "stop --time Year")
 	f(plain, "Day,v|45988.5,1|45989.5,2", "stop --time Day --time-format excel")
 	f(plain, "year,month,v|2025,1,5", `the date is split over several of the columns "year", "month", "v"; `+
@@ -126,18 +122,21 @@ func TestDoubts(t *testing.T) {
 		{"22:10", "25:30", "23:45"},
 		{"21:30", "DNF", "23:10"},
 		{"1:02.5", "59.8", "1:01.0"},
-		{"17h50", "18h00"},
-		{"5 pm", "6 pm"},
-		{"17-50-00", "18-00-00"},
 		{"noon", "evening"},
 	} {
-		f(plain, log("Time", cells...), "Date/v/Time warn --time Date")
+		f(plain, log("Time", cells...), "stop --time Date")
 	}
-	f(plain, log("Time", "17.50", "18.05"), "Date/Time,v/ warn --time Date")
-	f(samplefile.Options{Values: []string{"v"}}, log("Time", "17.50", "18.05"), "Date/v/ warn --time Date")
-	f(plain, log("Hour", "22", "23", "230"), "Date/v/Hour warn --time Date")
-	f(plain, log("RTC", "16:8:36", "16:9:6", "16:10:36"), "Date/v/RTC warn --time Date,RTC --tag  --value v")
-	f(plain, log("Sampled", "07:00", "17.50", "18:00"), "Date/v/Sampled warn --time Date")
+	for _, cells := range [][]string{{"17h50", "18h00"}, {"5 pm", "6 pm"}, {"17-50-00", "18-00-00"}, {"17.50", "18.05"}} {
+		f(plain, log("Time", cells...), "stop --time Date,Time --tag  --value v")
+	}
+	f(
+		samplefile.Options{Values: []string{"v"}},
+		log("Time", "17.50", "18.05"),
+		"stop --time Date,Time --tag  --value v",
+	)
+	f(plain, log("Hour", "22", "23", "230"), "stop --time Date,Hour --tag  --value v")
+	f(plain, log("RTC", "16:8:36", "16:9:6", "16:10:36"), "stop --time Date,RTC --tag  --value v")
+	f(plain, log("Sampled", "07:00", "17.50", "18:00"), "stop --time Date,Sampled --tag  --value v")
 	f(samplefile.Options{Times: []string{"Date"}}, log("Time", "17h50", "18h00"), "Date/v/Time")
 	f(plain, log("From", "Rome", "Berlin"), "Date/v/From")
 	f(plain, log("Score", "2:1", "0:3"), "Date/v/Score")
@@ -145,9 +144,9 @@ func TestDoubts(t *testing.T) {
 	f(plain, log("Duration", "22:10", "25:30", "23:45"), "Date/v/Duration")
 	f(plain, log("Time", "", ""), "Date/v/")
 	f(plain, "Date,Time,v|2025-11-27 10:30,17h50,1.5", "Date/v/Time")
-	f(plain, log("ObsTime", "08.10", "17.50"), "Date/ObsTime,v/ warn --time Date")
-	f(plain, log("Heure locale", "08h10", "17h50"), "Date/v/Heure locale warn --time Date")
-	f(plain, log("Time EST", "0810", "1750"), "Date/v/Time EST warn --time Date")
+	f(plain, log("ObsTime", "08.10", "17.50"), "stop --time Date,ObsTime --tag  --value v")
+	f(plain, log("Heure locale", "08h10", "17h50"), "stop --time Date,Heure locale --tag  --value v")
+	f(plain, log("Time EST", "0810", "1750"), "stop --time Date,Time EST --tag  --value v")
 	f(plain, log("Response Time", "12.35", "8.71", "130.2"), "Date/Response Time,v/")
 	f(plain, log("Screen Time", "95", "240", "181"), "Date/v/Screen Time")
 	f(plain, log("Timezone", "a", "b"), "Date/v/Timezone")
@@ -155,18 +154,17 @@ func TestDoubts(t *testing.T) {
 	grown.TagsOf = func(name string) ([]string, bool) { return nil, name == "m" }
 	f(grown, log("Time", "07:00", "08:00"), "Date,Time/v/")
 	f(grown, log("Time", "07:00", "08:00", "27:50"), "stop --time Date")
-	f(grown, log("Time UTC", "07:00", "08:00", "17.50"), "stop --time Date")
+	f(grown, log("Time UTC", "07:00", "08:00", "17.50"), "stop --time Date,Time UTC --tag  --value v")
 	grown.TagsOf = func(string) ([]string, bool) { return nil, true }
-	f(grown, log("Time", "07:00", "08:00"), `Date,Time/v/ warn: an earlier import has stored "Time" as a metric, `+
-		"with its rows at midnight, so rows that this file repeats count twice. Delete the samples of all such files "+
-		"with rm, and then import them again")
+	f(grown, log("Time", "07:00", "08:00"), "stop --add true")
 	tagged := plain
 	tagged.TagsOf = func(string) ([]string, bool) { return []string{"Time"}, true }
-	f(tagged, log("Time", "22:10", "23:45", "25:30"), "Date/v/Time warn --time Date")
-	f(tagged, log("Time", "16:8:36", "16:9:6"), "stop --time Date,Time")
-	f(tagged, log("Time", "16:08:36", "16:09:06"), `Date,Time/v/ warn: an earlier import has stored "Time" as a tag, `+
-		"with its rows at midnight, so rows that this file repeats count twice. Delete the samples of all such files "+
-		"with rm, and then import them again")
+	f(tagged, log("Time", "22:10", "23:45", "25:30"), "stop --time Date")
+	f(tagged, log("Time", "16:8:36", "16:9:6"), "stop --add true")
+	tagged.Times = []string{"Date", "Time"}
+	f(tagged, log("Time", "1608", "1609"), "stop --add true")
+	tagged.Adds, tagged.Tags = true, []string{""}
+	f(tagged, log("Time", "1608", "1609"), "Date,Time/v/")
 
 	// Headers.
 	const usage = "Start Date,2025-11-01,,|From,Meter,Usage,Unit|2025-11-01 10:00,a,0.5,kWh|2025-11-01 11:00,a,1.5,kWh"
@@ -179,11 +177,7 @@ func TestDoubts(t *testing.T) {
 	f(plain, "Date,Sales,Sales|Month,2024,2025|2025-11-01,1.5,2.5", "Month/2024,2025/")
 	f(plain, "Station,Depth,Depth|Date,10,20|2025-11-01,1.5,2.5", "Date/10,20/")
 	f(plain, "# a|# b|# c|# time;v|2025-11-01;1.5", "time/v/")
-	f(
-		plain,
-		"time,s,v|2025-11-01,é\xe9,1",
-		"line 2 is only partly UTF-8; expected one encoding, so save the file as UTF-8",
-	)
+	f(plain, "time,s,v|2025-11-01,é\xe9,1", "stop --encoding windows-1252")
 
 	// Further tables.
 	f(plain, "# time;a;b|2025-11-01;1.5;2|# time;c|2025-11-01;3.5|2025-11-02;3.5", "stop --value a,b")
@@ -193,19 +187,19 @@ func TestDoubts(t *testing.T) {
 			"columns that only the first one has")
 
 	// Zones.
-	f(plain, "time,tz,v|2025-11-01 03:30,Coordinated Universal Time,1", "time/v/tz warn --time-zone UTC")
+	f(plain, "time,tz,v|2025-11-01 03:30,Coordinated Universal Time,1", "stop --time-zone UTC")
 	f(
 		plain,
 		"Date,Time,TimeZone,v|2025-11-01,03:30,PDT,1|2025-11-03,03:30,PST,1",
 		"stop --time-zone America/Los_Angeles",
 	)
-	f(plain, "time,tz,v|2025-11-01 03:30,Asia/Tokyo,1|2025-11-03 03:30,Europe/Rome,1", "time/v/tz warn --time-zone UTC")
+	f(plain, "time,tz,v|2025-11-01 03:30,Asia/Tokyo,1|2025-11-03 03:30,Europe/Rome,1", "stop --time-zone Asia/Tokyo")
 	f(plain, "time,tz,v|2025-11-01T03:30:00Z,Asia/Tokyo,1", "time/v/tz")
 	f(plain, "time,tz,v|2025-11-01 03:30,UTC,1", "time/v/tz")
 	f(plain, "time,zone,v|2025-11-01 03:30,kitchen,1", "time/v/zone")
 	f(plain, "time,zone,v|2025-11-01 03:30,WEST,1|2025-11-01 03:30,EAST,1", "time/v/zone")
 	f(plain, "time,zone,v|2025-11-01 03:30,PDT,1", "stop --time-zone America/Los_Angeles")
-	f(plain, "time,tz,v|2025-11-01 03:30,IST,1|2025-11-03 03:30,HST,1", "time/v/tz warn --time-zone UTC")
+	f(plain, "time,tz,v|2025-11-01 03:30,IST,1|2025-11-03 03:30,HST,1", "stop --time-zone UTC")
 	f(local, "time,tz,v|2025-11-01 03:30,CET,1", "time/v/tz")
 
 	// The hour that repeats.
@@ -215,7 +209,7 @@ func TestDoubts(t *testing.T) {
 	sorted := autumn("01:30 02:00 02:00 02:30 02:30 03:00")
 	f(local, autumn("01:30 02:00 02:30 02:00 02:30 03:00"), "time/v/")
 	f(local, autumn("01:00 02:00 02:00 03:00"), "time/v/")
-	f(local, autumn("01:30 02:10 03:00"), "time/v/ warn --repeated-hour both")
+	f(local, autumn("01:30 02:10 03:00"), "stop --repeated-hour both")
 	f(local, sorted, "stop --repeated-hour both")
 	local.RepeatedHour = "both"
 	got, _ := read(strings.ReplaceAll(sorted, "|", "\n"), local)
@@ -287,7 +281,7 @@ func TestTotalsAreNoHeader(t *testing.T) {
 		}
 	}
 	o.Times = []string{"host"}
-	if got, _ := read("time,host,EC2\n2025-11-01,a,1\n", o); !strings.HasPrefix(got, "line 2: host") {
+	if got, _ := read("time,host,EC2\n2025-11-01,a,1\n", o); got != `line 2 has no time; expected one in "host"` {
 		t.Errorf("got %q, want an error for a column without times", got)
 	}
 }
@@ -295,7 +289,7 @@ func TestTotalsAreNoHeader(t *testing.T) {
 func TestZoneInAName(t *testing.T) {
 	f := func(name, cell, want string) {
 		t.Helper()
-		_, got, _ := strings.Cut(judge(name+";v|"+cell+";1.5", samplefile.Options{}), " warn --time-zone ")
+		_, got, _ := strings.Cut(judge(name+";v|"+cell+";1.5", samplefile.Options{}), "stop --time-zone ")
 		if got != want {
 			t.Errorf("%s, %s: got %q, want %q", name, cell, got, want)
 		}
@@ -324,11 +318,11 @@ func TestZoneInAName(t *testing.T) {
 		f("Time (PST)", cell, "")
 	}
 	const both = "Local time,UTC time,v|2025-11-01 10:30,2025-11-01 08:30,1"
-	if got := judge(both, samplefile.Options{}); got != "Local time/v/ warn --time UTC time" {
+	if got := judge(both, samplefile.Options{}); got != "stop --time UTC time" {
 		t.Errorf("got %s, want the column in UTC", got)
 	}
 	if got := judge("Time (PST),v|"+local+",1", options(t)); got != "Time (PST)/v/" {
-		t.Errorf("got %s, want no warning beside --time-zone", got)
+		t.Errorf("got %s, want no stop beside --time-zone", got)
 	}
 }
 
@@ -342,7 +336,10 @@ func TestOnlyAHeader(t *testing.T) {
 	f("Time,Temperature|", "the file has only a header, on line 1; expected rows below it")
 	f("Report|When,Power|,kW|", "the file has only a header, on line 2; expected rows below it")
 	f(`timestamp,value|"2025-11-01,1|2025-11-02,2`, "quote")
-	f("timestamp,value|", "timestamp/value/ warn: the file has only a header, on line 1")
+	f("timestamp,value|", "timestamp/value/")
+	if _, notes := read("timestamp,value\n", options(t)); notes.OnlyHeaders.Line != 1 {
+		t.Errorf("got %+v, want a note of line 1", notes.OnlyHeaders)
+	}
 }
 
 func TestLinesOfText(t *testing.T) {
@@ -402,8 +399,8 @@ func TestTablesOfInfluxDB1(t *testing.T) {
 	f := func(metric, content string, want bool, tags ...string) {
 		t.Helper()
 		got := judge(content, samplefile.Options{Name: "f.csv", Metric: metric, Tags: tags})
-		if strings.Contains(got, "influx_inspect export") != want || !strings.HasPrefix(got, "time/used/") {
-			t.Errorf("%s: %s; want the warning: %v", content, got, want)
+		if strings.HasPrefix(got, "stop --tag name") != want || strings.HasPrefix(got, "time/used/") == want {
+			t.Errorf("%s: %s; want a stop: %v", content, got, want)
 		}
 	}
 	f("", "name,tags,time,used|mem,host=a,1764239400000000000,5", true)

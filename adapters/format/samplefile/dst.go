@@ -145,7 +145,7 @@ func (t *timeParser) local(wallTime time.Time, zone string) (time.Time, error) {
 	case !isTwice:
 	case t.repeatedHour == hourSecond, t.repeatedHour == hourBoth && isRepeat:
 		at = candidates[1]
-	case t.repeatedHour == "":
+	case t.repeatedHour == "", t.repeatedHour == hourOrder:
 		at = t.current.choose(candidates[0], candidates[1])
 	}
 	t.current.last = at

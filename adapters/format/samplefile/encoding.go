@@ -11,11 +11,13 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 const (
@@ -70,88 +72,64 @@ func decompress(from io.Reader) (*bufio.Reader, error) {
 	return bufio.NewReaderSize(plain, 64<<10), nil
 }
 
-// textEncoding is a file's character encoding and line ending.
-type textEncoding struct {
-	utf16       unicode.Endianness
-	isUTF16     bool
-	windows1252 bool // Windows-1252
-	cr          bool // lines end with CR alone
+// decode returns a file's content as UTF-8 without a byte order mark, with LF line endings. A mark overrides the named
+// encoding, whose default is UTF-8.
+func decode(raw io.Reader, name string) (*bufio.Reader, error) {
+	named, err := htmlindex.Get(cmp.Or(name, "utf-8"))
+	if err != nil {
+		return nil, fault.Field("--encoding", "is "+quote(name), "a name such as windows-1252, shift_jis or utf-16le")
+	}
+	checked := &checkedText{line: 1}
+	var decoder transform.Transformer = transform.Nop // That of UTF-8 would replace invalid bytes.
+	if named != unicode.UTF8 {
+		decoder, checked.encoding = named.NewDecoder(), name
+	}
+	checked.Reader = transform.NewReader(raw, transform.Chain(unicode.BOMOverride(decoder), encoding.UTF8Validator))
+	text := bufio.NewReaderSize(checked, 64<<10)
+	head, err := text.Peek(peekBytes)
+	if nul := bytes.IndexByte(head, 0); nul >= 0 && !endsInQuotes(head[:nul]) { // Exporters pad label values with NUL.
+		return nil, invalid("the file is not text: it has a byte 0 at position %d; for UTF-16 without a byte order "+
+			"mark, add --encoding utf-16le or utf-16be", nul)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if bytes.IndexByte(head, '\r') >= 0 && bytes.IndexByte(head, '\n') < 0 {
+		return bufio.NewReader(crReader{text}), nil
+	}
+	return text, nil
 }
 
-// detectEncoding scans the input. It is decoded as Windows-1252 if it is not UTF-8; a mixture of both is an error.
-func detectEncoding(in *bufio.Reader) (s textEncoding, err error) {
-	head, err := in.Peek(peekBytes)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return s, err
-	}
-	s.cr = bytes.IndexByte(head, '\r') >= 0 && bytes.IndexByte(head, '\n') < 0
-	switch nul := bytes.IndexByte(head, 0); {
-	case bytes.HasPrefix(head, []byte{0xff, 0xfe}), nul == 1:
-		s.utf16, s.isUTF16 = unicode.LittleEndian, true
-		return s, nil
-	case bytes.HasPrefix(head, []byte{0xfe, 0xff}), nul == 0 && len(head) > 1 && head[1] != 0:
-		s.utf16, s.isUTF16 = unicode.BigEndian, true
-		return s, nil
-	case nul >= 0 && !endsInQuotes(head[:nul]): // Some exporters pad label values with NUL.
-		return s, invalid("the file is not text: it has a byte 0 at position %d", nul)
-	}
-	var wrong, wide int // lines of the first invalid and the first valid multi-byte UTF-8 character
-	line, held, chunk := 1, 0, make([]byte, 64<<10)
-	for err = nil; err == nil; {
-		var n int
-		if n, err = in.Read(chunk[held:]); err != nil && !errors.Is(err, io.EOF) {
-			return s, err
+// checkedText names the line of the first bytes that are no text in their encoding.
+type checkedText struct {
+	io.Reader
+
+	encoding string // unless it is UTF-8
+	line     int
+}
+
+// Read implements io.Reader.
+func (c *checkedText) Read(b []byte) (int, error) {
+	n, err := c.Reader.Read(b)
+	if c.encoding != "" { // Decoders replace what they cannot read, which would merge series.
+		if at := bytes.Index(b[:n], []byte(string(utf8.RuneError))); at >= 0 {
+			return 0, invalid("line %d is not %s; expected the file's encoding in --encoding",
+				c.line+bytes.Count(b[:at], []byte("\n")), c.encoding)
 		}
-		text := chunk[:held+n]
-		for len(text) > 0 && (err != nil || utf8.FullRune(text)) {
-			size := 1
-			switch c := text[0]; {
-			case c == '\n':
-				line++
-			case c < utf8.RuneSelf:
-			default:
-				var r rune
-				r, size = utf8.DecodeRune(text)
-				if r == utf8.RuneError && size == 1 {
-					wrong = cmp.Or(wrong, line)
-				} else {
-					wide = cmp.Or(wide, line)
-				}
-			}
-			text = text[size:]
-		}
-		held = copy(chunk, text)
 	}
-	if wrong > 0 && wide == wrong {
-		return s, invalid("line %d is only partly UTF-8; expected one encoding, so save the file as UTF-8", wrong)
+	c.line += bytes.Count(b[:n], []byte("\n"))
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		err = stop(invalid("line %d is not UTF-8; name the file's encoding with --encoding", c.line),
+			guess.NewChoice("for Western European text", "encoding", "windows-1252"),
+			guess.NewChoice("for Central European text", "encoding", "windows-1250"))
 	}
-	if wrong > 0 && wide > 0 {
-		return s, invalid("line %d is not UTF-8, but line %d is; expected one encoding", wrong, wide)
-	}
-	s.windows1252 = wrong > 0
-	return s, nil
+	return n, err
 }
 
 // endsInQuotes reports whether the last line of text has an unclosed double quote.
 func endsInQuotes(text []byte) bool {
 	line := text[bytes.LastIndexByte(text, '\n')+1:]
 	return (bytes.Count(line, []byte(`"`))-bytes.Count(line, []byte(`\"`)))%2 == 1
-}
-
-// reader converts the input to UTF-8 without a byte order mark, with LF line endings.
-func (s textEncoding) reader(in io.Reader) io.Reader {
-	switch {
-	case s.isUTF16:
-		in = transform.NewReader(in, unicode.UTF16(s.utf16, unicode.UseBOM).NewDecoder())
-	case s.windows1252:
-		in = charmap.Windows1252.NewDecoder().Reader(in)
-	default:
-		in = transform.NewReader(in, unicode.BOMOverride(transform.Nop))
-	}
-	if s.cr {
-		return crReader{in}
-	}
-	return in
 }
 
 // crReader reads CR as LF.

@@ -47,7 +47,7 @@ func TestOfferedHeader(t *testing.T) {
 		t.Helper()
 		o := options(t)
 		o.Name = name
-		_, err := samplefile.Stream(strings.NewReader(content), o)
+		_, err := samplefile.Stream(strings.NewReader(content), o, inMemory)
 		d, is := errors.AsType[*guess.DoubtError](err)
 		if !is || len(d.Choices) != 1 {
 			t.Fatalf("%q: %v, want one choice", content, err)

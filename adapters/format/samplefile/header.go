@@ -4,8 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"unicode"
 )
 
 // names returns the names of the columns, if the row is their header.
@@ -22,6 +21,12 @@ func (r row) names() []string {
 func isFigure(cell string) bool {
 	cell = strings.TrimSpace(cell)
 	return isNumber(cell) || isLooseTime(cell) || isClock(cell)
+}
+
+// mayBeTime is isFigure for the cell above a column of times. It may be one that counts as none by itself, such as the
+// month 1599-12.
+func mayBeTime(cell string) bool {
+	return isFigure(cell) || (strings.ContainsAny(cell, "0123456789") && !strings.ContainsFunc(cell, unicode.IsLetter))
 }
 
 func (r row) hasOnlyNames() bool { return !slices.ContainsFunc(r.cells, isFigure) }
@@ -70,15 +75,15 @@ func checkHeader(read []row, at int, wanted []string) (int, error) {
 	if rival < at {
 		own := columns{names: read[at].names()}
 		for _, choice := range own.timeChoices(own.statsOfColumns(cellsOf(read[at+1:]))) {
-			if !isFigure(choice.Flags[0].Values[0]) {
+			if !mayBeTime(choice.Flags[0].Values[0]) {
 				choice.Meaning = "if the columns are called " + quoteNames(own.names)
 				choices = append(choices, choice)
 			}
 		}
 	}
-	return at, &guess.DoubtError{Doubt: doubt(choices,
+	return at, doubt(choices,
 		"the header may be line ", strconv.Itoa(read[rival].line), " (", quoteNames(c.names), ") or line ",
-		strconv.Itoa(read[at].line), "; --time with the name of the time column decides")}
+		strconv.Itoa(read[at].line), "; --time with the name of the time column decides")
 }
 
 // namesBelow returns the index of a row that names more columns than the header, or -1. Between them
@@ -114,7 +119,8 @@ func namesAbove(read []row, at int) int {
 		if filled(r.cells) < filled(read[at].cells) || !r.hasOnlyNames() || r.repeatsName() {
 			continue
 		}
-		if isFigure(name) || (timeName.MatchString(joinCells(r.names(), timeAt)) && !timeName.MatchString(name)) {
+		if mayBeTime(name) ||
+			(timeName.MatchString(joinCells(r.names(), timeAt)) && !timeName.MatchString(name)) {
 			return i
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -46,7 +47,7 @@ func periodOf(name string) (long time.Duration, most int) {
 func (k columnStats) isHours(name string) bool {
 	_, most := periodOf(name)
 	for cell := range k.distinct {
-		if hour, err := strconv.Atoi(cell); err != nil || hour < 0 || hour > most {
+		if hour, err := strconv.Atoi(cell); err != nil || hour < 0 || hour > most || len(cell) > 2 { // 0010 is hhmm
 			return false
 		}
 	}
@@ -71,8 +72,8 @@ func (h *hourParser) observe(text string, line int) error {
 	return err
 }
 
-// decide chooses how hours are counted. format is --time-format.
-func (h *hourParser) decide(format string) error {
+// decide chooses how hours are counted. format is --time-format, and dates its value for the dates alone.
+func (h *hourParser) decide(format, dates string) error {
 	format = strings.ToLower(format)
 	switch {
 	case halfHourNames.MatchString(h.name):
@@ -81,9 +82,11 @@ func (h *hourParser) decide(format string) error {
 	case h.most > 23 || strings.Contains(format, "k"):
 		h.numbered = true
 	default:
-		return cellError(h.name, h.text, h.line,
-			"an hour 0 or 24 in the column, which shows how hours are counted; or --time-format \"yyyy-mm-dd hh\" "+
-				"for 0 to 23, \"yyyy-mm-dd kk\" for 1 to 24, with the date in the file's order")
+		return stop(
+			cellError(h.name, h.text, h.line, "an hour 0 or 24 in the column, which shows how hours are counted"),
+			guess.NewChoice("if the hours are 0 to 23", "time-format", dates+" hh"),
+			guess.NewChoice("if the hours are 1 to 24", "time-format", dates+" kk"),
+		)
 	}
 	return nil
 }

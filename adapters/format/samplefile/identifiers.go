@@ -85,39 +85,46 @@ func (c *columns) checkAmounts(stats []columnStats, o Options, tags []int) error
 			}
 		}
 		if name != "" {
-			return &guess.DoubtError{Doubt: doubt(c.valueChoices(append([]int{i}, c.valueCandidates(stats)...)),
-				"the column ", quote(name), " has amounts that are not plain numbers; --value says whether they count")}
+			return doubt(c.valueChoices(append([]int{i}, c.valueCandidates(stats)...)),
+				"the column ", quote(name), " has amounts that are not plain numbers; --value says whether they count")
 		}
 	}
 	return nil
 }
 
-// warnOfValues names the guesses about numeric columns that may be right for sensors, but would change a bill.
-func (c *columns) warnOfValues(stats []columnStats, o Options) {
-	values := c.valueIndexes()
+// checkValues stops at the guesses about numeric columns that may be right for sensors, but would change a bill.
+func (c *columns) checkValues(stats []columnStats, o Options) error {
+	values, candidates := c.valueIndexes(), c.valueCandidates(stats)
 	isPadded := slices.ContainsFunc(values, func(i int) bool { return stats[i].padded > 0 })
-	var unused []int
-	for i, k := range stats {
-		if slices.Contains(c.ignored, c.names[i]) && c.identifies(i, k) && partyTags.MatchString(c.names[i]) {
-			unused = append(unused, i)
-		}
-	}
-	candidates := c.valueCandidates(stats)
 	isGuessed := c.wide && len(candidates) > 1 && c.values[0].clock == ""
 	switch {
 	case isGuessed && (c.hasIDs || isPadded) && len(values) > 1 && c.values[0].hasColumnTag():
-		c.warnings = append(c.warnings, doubt(c.valueChoices(values),
-			"the columns ", quoteNames(c.namesOf(values)), " become one metric, whose sum adds them all"))
+		return doubt(append(c.valueChoices(values), c.namingValues("if all of them count", c.namesOf(values))),
+			"the columns ", quoteNames(c.namesOf(values)), " would become one metric, whose sum adds them all")
 	case isGuessed && c.hasIDs && len(o.Tags) == 0 && slices.ContainsFunc(candidates, c.isTag):
-		c.warnings = append(c.warnings, doubt(c.valueChoices(candidates),
-			"the numbers in ", quoteNames(c.namesOf(slices.DeleteFunc(slices.Clone(candidates), c.isValue))),
-			" are not taken as values"))
+		choices := c.valueChoices(candidates)
+		if len(values) > 1 {
+			choices = append(choices, c.namingValues("if they are no values", c.namesOf(values)))
+		}
+		return doubt(choices, "the numbers in ",
+			quoteNames(c.namesOf(slices.DeleteFunc(slices.Clone(candidates), c.isValue))), " may be values or tags")
 	}
-	if _, isStored := c.storedTags(o); len(unused) > 0 && c.hasIDs && len(o.Tags) == 0 && !isStored {
-		tagged := c.used().WithTags(c.namesOf(unused)...)
-		c.warnings = append(c.warnings, doubt([]guess.Choice{tagged.Choice("to sum by them")},
-			"the numbers in ", quoteNames(c.namesOf(unused)), " are no tag, so their totals are lost"))
+	return nil
+}
+
+// checkParties stops at the first import of events whose customers, or the like, would be skipped.
+func (c *columns) checkParties(stats []columnStats, o Options) error {
+	var unused []string
+	for i, k := range stats {
+		if slices.Contains(c.ignored, c.names[i]) && c.identifies(i, k) && partyTags.MatchString(c.names[i]) {
+			unused = append(unused, c.names[i])
+		}
 	}
+	if _, isStored := c.storedTags(o); len(unused) == 0 || !c.hasIDs || len(o.Tags) > 0 || isStored {
+		return nil
+	}
+	return doubt([]guess.Choice{c.used().WithTags(unused...).Choice("to sum by them"), c.used().Choice("to skip them")},
+		"the numbers in ", quoteNames(unused), " would be no tag, so their totals would be lost")
 }
 
 // partyTags matches names of identifiers by which bills are summed.

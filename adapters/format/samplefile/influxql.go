@@ -10,9 +10,10 @@ import (
 // unixNanoseconds is how InfluxDB 1.x prints times by default.
 var unixNanoseconds = regexp.MustCompile(`^\d{19}$`)
 
-// doubtInfluxQL warns of the CSV of InfluxDB 1.x, unless the user has named the metric and its tags.
-func doubtInfluxQL(l layout, o Options) []guess.Doubt {
-	if (o.Metric != "" && len(o.Tags) > 0) || l.records || len(l.header) < 3 || len(l.rows) == 0 {
+// checkInfluxQL stops at the CSV of InfluxDB 1.x, unless the user has named its tags.
+func (c *columns) checkInfluxQL(l layout, o Options) error {
+	const topic = "influxql"
+	if o.decidesByTags(topic) || l.records || len(l.header) < 3 || len(l.rows) == 0 {
 		return nil
 	}
 	isGrouped := slices.Equal(l.header[:3], []string{"name", "tags", "time"})
@@ -22,7 +23,8 @@ func doubtInfluxQL(l layout, o Options) []guess.Doubt {
 	if !isGrouped && !isPlain {
 		return nil
 	}
-	return []guess.Doubt{doubt(nil, "this looks like a CSV of InfluxDB 1.x, whose series get other names and tags ",
-		"than an agent's new samples; to continue them, delete this import, and import the output of ",
-		"`influx_inspect export` instead (see \"Migrating from InfluxDB\" in the manual)")}
+	return doubt([]guess.Choice{c.used().Choice("to import it like any other table").Deciding(topic)},
+		"this looks like a CSV of InfluxDB 1.x, whose series would get other names and tags than an agent's new ",
+		"samples; to continue them, import the output of `influx_inspect export` instead ",
+		"(see \"Migrating from InfluxDB\" in the manual)")
 }

@@ -16,6 +16,8 @@ const (
 	meterSeriesMax  = 1000
 	// meterRisesMin is the number of rises in a row from which they are no chance.
 	meterRisesMin = 5
+	// meterTopic names the doubt in guess.Choice.Decides.
+	meterTopic = "meter"
 )
 
 var (
@@ -59,8 +61,8 @@ func (m *meterCheck) add(column int, series metric.Series, at metric.Timestamp, 
 	m.count++
 }
 
-// splitMeter returns the doubt about the first value column of the current pass that tags split, if there is one.
-func (t *table) splitMeter() []guess.Doubt {
+// checkMeters stops at the first value column of the current pass that tags split.
+func (t *table) checkMeters() error {
 	if t.meters == nil || len(t.meters.series) <= len(t.values) {
 		return nil
 	}
@@ -77,12 +79,11 @@ func (t *table) splitMeter() []guess.Doubt {
 		if len(tags) == 0 {
 			continue
 		}
-		separate := used.Choice("if they are separate meters")
-		separate.IsCurrent = true
-		joined := used.WithoutTags(tags...).Choice("if they are one meter (later files need the same flags)")
-		return []guess.Doubt{doubt([]guess.Choice{joined, separate},
-			quote(name), " rises like one meter, but is split into several series by ", quoteNames(tags),
-			", so its increase, delta and rate are wrong")}
+		return doubt([]guess.Choice{
+			used.WithoutTags(tags...).Choice("if they are one meter").Deciding(meterTopic),
+			used.Choice("if they are separate meters").Deciding(meterTopic),
+		}, quote(name), " rises like one meter, but would be split into several series by ", quoteNames(tags),
+			", so that its increase, delta and rate would be wrong")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package samplefile_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -8,10 +9,11 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
 func TestSplitMeters(t *testing.T) {
-	// f reads a row for each hour, or several, and expects the tags of the advice, or "" for no warning.
+	// f reads a row for each hour, or several, and expects the tags of the advice, or "" for no stop.
 	f := func(header string, hours int, cells func(i int) string, want string, named ...string) {
 		t.Helper()
 		var text strings.Builder
@@ -31,10 +33,10 @@ func TestSplitMeters(t *testing.T) {
 			_, err = file.Next()
 		}
 		got := ""
-		for _, d := range file.DoubtsOfValues() {
-			got = fmt.Sprint(d.Choices[0].Flags[0].Values)
+		if d, is := errors.AsType[*guess.DoubtError](err); is {
+			got, err = fmt.Sprint(d.Choices[0].Flags[0].Values), io.EOF
 		}
-		if got != want || err != io.EOF { //nolint:errorlint // Next returns it as it is.
+		if got != want || !errors.Is(err, io.EOF) {
 			t.Errorf("%s, %s…: got %q, %v; want %q", header, cells(0), got, err, want)
 		}
 	}

@@ -68,6 +68,13 @@ func parseMoment(text string) (m moment, ok bool) {
 				}
 				continue
 			}
+			if hasDate := m.parts+min(m.month, 1) == len(m.date); hasDate && !m.timed {
+				m.loose = true
+				if rest, ok = m.readClock(expandClock(rest)); !ok {
+					return m, false
+				}
+				continue
+			}
 			if m.parts == len(m.date) || end > 4 {
 				return m, false
 			}
@@ -113,7 +120,7 @@ func parseMoment(text string) (m moment, ok bool) {
 
 // defaultToFirstDay adds the first day to a month such as 2025-11, 11/2025 or Nov 2025.
 func (m *moment) defaultToFirstDay() {
-	isYear := func(at int) bool { return m.digits[at] == 4 && m.date[at] >= 1900 && m.date[at] <= 2100 }
+	isYear := func(at int) bool { return m.digits[at] == 4 && m.date[at] >= 1600 && m.date[at] <= 2100 }
 	switch {
 	case m.timed:
 	case m.parts == 1 && m.month > 0 && isYear(0):
@@ -133,11 +140,16 @@ func expandISO(text string) string {
 	if len(text) < date+len("T1504") || leadingDigits(text) != date || strings.IndexByte("T _-", text[date]) < 0 {
 		return text
 	}
-	clock := text[date+1:]
-	if n := leadingDigits(clock); n == len("1504") || n == len("150405") {
-		clock = clock[:2] + ":" + strings.TrimSuffix(clock[2:4]+":"+clock[4:n], ":") + clock[n:]
+	return text[:4] + "-" + text[4:6] + "-" + text[6:date] + " " + expandClock(text[date+1:])
+}
+
+// expandClock adds the colons to a text that begins with hhmm or hhmmss.
+func expandClock(text string) string {
+	n := leadingDigits(text)
+	if n != len("1504") && n != len("150405") {
+		return text
 	}
-	return text[:4] + "-" + text[4:6] + "-" + text[6:date] + " " + clock
+	return text[:2] + ":" + strings.TrimSuffix(text[2:4]+":"+text[4:n], ":") + text[n:]
 }
 
 func isDigit(c byte) bool { return c-'0' <= 9 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
@@ -17,11 +18,12 @@ type Notes struct {
 	TextLines   Skipped // see Options.SkipText
 	Comments    Skipped // below the header of a table; they may be meant as rows
 	OtherTables Skipped // rows of the tables that lack the named values
+	OnlyHeaders Skipped // tables without rows
 
 	Ignored      []string        // ignored columns
 	Arrays       []string        // ignored members of JSON records
 	Zone         string          // of times without an offset, "" if there were none
-	Windows1252  bool            // whether the file was decoded as Windows-1252
+	Location     *time.Location  // the first of those zones, or nil
 	StringSeries map[string]bool // keys of the series of a table that were skipped because they have only strings
 
 	Roles guess.Roles // of a table
@@ -78,6 +80,12 @@ func (n *Notes) sumOf(column string) int {
 	return i
 }
 
+func (n *Notes) setZone(zone *time.Location) {
+	if zone != nil {
+		n.Zone, n.Location = zone.String(), zone
+	}
+}
+
 func (n *Notes) addStringSeries(key string) {
 	if n.StringSeries == nil {
 		n.StringSeries = map[string]bool{}
@@ -105,7 +113,8 @@ func (n *Notes) Add(o Notes, file string) {
 	} else if !strings.Contains(n.Zone, o.Zone) {
 		n.Zone += " or " + o.Zone
 	}
-	n.Windows1252 = n.Windows1252 || o.Windows1252
+	n.Location = cmp.Or(n.Location, o.Location)
+	n.OnlyHeaders.Add(o.OnlyHeaders.Count, file, o.OnlyHeaders.Line)
 	n.Roles = guess.Roles{
 		Times:        union(n.Roles.Times, o.Roles.Times),
 		Values:       union(n.Roles.Values, o.Roles.Values),

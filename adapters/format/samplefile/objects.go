@@ -38,7 +38,7 @@ func (o *objectFormat) restart(text io.Reader) {
 }
 
 func (o *objectFormat) notes() Notes {
-	o.found.Zone = o.times.assumedZone()
+	o.found.setZone(o.times.assumedZone())
 	return o.found
 }
 

@@ -24,7 +24,6 @@ type records struct {
 	cells   []string       // of the last record, one for each name
 	at      map[string]int // by name
 	arrays  []string       // the first members that are arrays with elements
-	isHead  func() bool    // see Options
 }
 
 // areRecords reports whether the input starts with an object that is not a sample, a query response or a
@@ -40,13 +39,12 @@ func areRecords(head string) bool {
 }
 
 // recordsLayout scans all records for the names of their members.
-func recordsLayout(text func() (io.Reader, error), o Options) (l layout, err error) {
+func recordsLayout(text func() (io.Reader, error)) (l layout, err error) {
 	from, err := text()
 	if err != nil {
 		return l, err
 	}
 	r := newRecords(from, nil)
-	r.isHead = o.isHead
 	for {
 		cells, err := r.next(true)
 		if errors.Is(err, io.EOF) {
@@ -84,9 +82,6 @@ func newRecords(text io.Reader, names []string) *records {
 // column.
 func (r *records) next(addColumns bool) ([]string, error) {
 	if err := r.objects.next(); err != nil {
-		if r.isHead != nil && r.isHead() {
-			err = io.EOF
-		}
 		return nil, err
 	}
 	cells := r.cells

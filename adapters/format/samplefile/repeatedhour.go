@@ -12,10 +12,11 @@ const (
 	hourBoth   = "both" // the first row of a series with that time has the earlier instant, and later rows the other
 	hourFirst  = "first"
 	hourSecond = "second"
+	hourOrder  = "order" // as without a value, but the earlier instant in a series' direction if the order does not tell
 )
 
 // RepeatedHours has the values of Options.RepeatedHour. Without one, the order of the rows decides.
-var RepeatedHours = []string{hourBoth, hourFirst, hourSecond}
+var RepeatedHours = []string{hourBoth, hourFirst, hourSecond, hourOrder}
 
 // cellAt is a cell and its line.
 type cellAt struct {
@@ -28,7 +29,6 @@ type repeatedHour struct {
 	first       cellAt // the first time in such an hour
 	seen        map[time.Time]bool
 	repeats     int  // rows with one of these times that an earlier row has
-	hasTies     bool // adjacent rows share another time
 	ahead, back int  // steps between two of these times
 	isInside    bool // whether the previous row has such a time
 }
@@ -41,8 +41,6 @@ func (h *repeatedHour) observe(row cellAt, step time.Duration, isInside, isRepea
 		h.ahead++
 	case isWithin && step < 0:
 		h.back++
-	case !isInside && step == 0:
-		h.hasTies = true
 	}
 	if isInside && h.first.line == 0 {
 		h.first = row
@@ -76,11 +74,9 @@ func (w *wallClock) isUndecided() bool {
 	return w.repeated.first.line > 0 && (isShuffled || !isTold)
 }
 
-// checkRepeatedHour stops at a series that would get pairs of samples at one instant, which it has nowhere else. It warns
-// of other times that the order does not decide.
+// checkRepeatedHour stops at times that clocks have shown twice, if the order of the rows does not decide them.
 func (t *table) checkRepeatedHour() error {
 	var first cellAt
-	stops := false
 	for _, w := range t.times.bySeries {
 		if t.options.RepeatedHour != "" || !w.isUndecided() {
 			continue
@@ -88,21 +84,17 @@ func (t *table) checkRepeatedHour() error {
 		if first.line == 0 || w.repeated.first.line < first.line {
 			first = w.repeated.first
 		}
-		stops = stops || (w.repeated.repeats > 1 && !w.repeated.hasTies && !t.hasIDs)
 	}
 	if first.line == 0 {
 		return nil
 	}
-	d := doubt([]guess.Choice{
+	return doubt([]guess.Choice{
 		guess.NewChoice("if a time is the earlier one in its first row, and then the later one",
 			"repeated-hour", hourBoth),
 		guess.NewChoice("if all are before the clocks change", "repeated-hour", hourFirst),
 		guess.NewChoice("if all are after it", "repeated-hour", hourSecond),
+		guess.NewChoice("to follow the order of the rows as far as it tells, as for a growing log",
+			"repeated-hour", hourOrder),
 	}, "line ", strconv.Itoa(first.line), ": clocks in ", t.times.zone.String(), " have shown ", quote(first.text),
 		" twice, and the order of the rows does not tell which is meant")
-	if stops {
-		return &guess.DoubtError{Doubt: d}
-	}
-	t.doubts = append(t.doubts, d)
-	return nil
 }

@@ -2,12 +2,14 @@
 // protocol, Prometheus' text format, JSON, and Parquet exports.
 //
 // Open detects the format of a file from its content. A File can be read several times, each time from the start.
-// DESIGN.md lists the guesses about a table. A guess against which the file speaks is a Doubt.
+// DESIGN.md lists the guesses about a table. A guess against which the file speaks is a
+// guess.DoubtError.
 package samplefile
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +27,7 @@ import (
 type Options struct {
 	Name                string         // of the file
 	Format              string         // one of the format names
+	Encoding            string         // of text without a byte order mark; "" means UTF-8
 	Metric              string         // the metric name
 	Header              []string       // names of all columns of a table that has none
 	Times, Values, Tags []string       // names of columns; the tag "" names none, so that none is inferred
@@ -34,16 +37,17 @@ type Options struct {
 	TimeFormat          string         // see newTimeParser
 	RepeatedHour        string         // one of RepeatedHours
 	NoComments          bool           // rows that begin with # are data
-	SkipText            bool           // rows with words and no number are skipped
+	SkipText            bool           // rows with words and no number are skipped, and doubtful comments
+	Adds                bool           // the user says that no row is stored at another time
 	Decoders            Decoders
 	// TagsOf returns the existing tag keys of a metric, and whether the metric exists. It may be nil.
 	TagsOf func(metric string) (keys []string, stored bool)
-	// isHead reports whether only the head of a stream is available so far, whose last object may be truncated.
-	isHead func() bool
-	// keepsSeries makes it a Doubt if named values leave out a column that tells series apart. Advice must not do that.
+	// keepsSeries makes it a stop if named values leave out a column that tells series apart. Advice must not do that.
 	keepsSeries bool
-	// advisedTags are those of Tags that a choice has added to the user's.
-	advisedTags []string
+	// advisedTags and advisedValues are those of Tags and Values that a choice has added to the user's.
+	advisedTags, advisedValues []string
+	// decided is the Decides of that choice.
+	decided []string
 }
 
 // infersColumns reports whether the user has named no columns.
@@ -74,7 +78,7 @@ type File struct {
 	Format   string // the detected or given format
 	open     func() (io.ReadCloser, error)
 	opened   io.ReadCloser
-	encoding textEncoding
+	encoding string
 
 	// ConstantTags are those of Options.Tags that are key=value and name no column. The caller adds them.
 	ConstantTags []string
@@ -82,18 +86,15 @@ type File struct {
 
 // Open analyzes a file. open is called once for each pass over it.
 func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
-	f := &File{open: open}
+	f := &File{open: open, encoding: o.Encoding}
 	raw, err := f.raw()
 	if err != nil {
 		return nil, err
 	}
-	if magic, _ := raw.Peek(len(native.Magic)); string(magic) == native.Magic { // An error recurs below.
+	if hasNativeMagic(raw) {
 		f.Format = FormatNative
 		f.ConstantTags = o.Tags
 		return f, nil
-	}
-	if f.encoding, err = detectEncoding(raw); err != nil {
-		return nil, err
 	}
 	text, err := f.text()
 	if err != nil {
@@ -103,6 +104,11 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return f, f.analyze(head, o)
+}
+
+// analyze chooses the reader for a text with this beginning.
+func (f *File) analyze(head string, o Options) (err error) {
 	if o.Format == "" {
 		o.Format = detectFormat(o.Name, head)
 	}
@@ -120,7 +126,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 			break
 		}
 		var l layout
-		if l, err = recordsLayout(f.text, o); err == nil {
+		if l, err = recordsLayout(f.text); err == nil {
 			f.reader, err = tableOf(l, f.text, o)
 		}
 		if err != nil && len(l.arrays) > 0 {
@@ -133,7 +139,7 @@ func Open(open func() (io.ReadCloser, error), o Options) (*File, error) {
 	default:
 		err = fault.Field("--format", "is "+quote(o.Format), "ndjson, csv, influx or prometheus")
 	}
-	return f, err
+	return err
 }
 
 // splitTags tells the names of columns, which may contain = as well, from constant tags.
@@ -155,12 +161,40 @@ func splitTags(o Options, head string) (columns, constants []string) {
 	return columns, constants
 }
 
-// Stream analyzes the head of an input that can be read only once, and assumes that the rest has the same format.
-func Stream(in io.Reader, o Options) (*File, error) {
-	text, err := decompress(in)
+// Stream opens an input that can be read only once, so the File has a single pass. A table needs several: save stores
+// it, and returns the argument for Open.
+func Stream(in io.Reader, o Options, save func(io.Reader) (func() (io.ReadCloser, error), error)) (*File, error) {
+	raw, err := decompress(in)
 	if err != nil {
 		return nil, err
 	}
+	var seen bytes.Buffer
+	head, isNative := "", hasNativeMagic(raw)
+	if !isNative {
+		if head, err = streamHead(io.TeeReader(raw, &seen), o.Encoding); err != nil {
+			return nil, err
+		}
+		o.Format = cmp.Or(o.Format, detectFormat(o.Name, head))
+	}
+	whole := io.MultiReader(&seen, raw)
+	if !isNative && (o.Format == FormatTable || (o.Format == FormatJSON && areRecords(head))) {
+		open, err := save(whole)
+		if err != nil {
+			return nil, err
+		}
+		return Open(open, o)
+	}
+	f := &File{open: func() (io.ReadCloser, error) { return io.NopCloser(whole), nil }, encoding: o.Encoding}
+	if isNative {
+		f.Format, f.ConstantTags = FormatNative, o.Tags
+		return f, nil
+	}
+	return f, f.analyze(head, o)
+}
+
+// streamHead is readHead for an input that may be slow. It stops after headRowsMax lines.
+func streamHead(raw io.Reader, encoding string) (string, error) {
+	text, err := decode(raw, encoding)
 	var head []byte
 	for lines := 0; lines < headRowsMax && len(head) < headBytes && err == nil; {
 		var part []byte
@@ -172,23 +206,15 @@ func Stream(in io.Reader, o Options) (*File, error) {
 			err = nil
 		}
 	}
-	if bytes.HasPrefix(head, []byte{0xff, 0xfe}) && err == nil { // the second byte of a UTF-16 newline
-		var half byte
-		half, err = text.ReadByte()
-		head = append(head, half)
+	if errors.Is(err, io.EOF) {
+		err = nil
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	isHead := true
-	o.isHead = func() bool { return isHead }
-	f, err := Open(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(head)), nil }, o)
-	if err != nil {
-		return nil, err
-	}
-	isHead = false
-	f.open = func() (io.ReadCloser, error) { return io.NopCloser(io.MultiReader(bytes.NewReader(head), text)), nil }
-	return f, nil
+	return string(head), err
+}
+
+func hasNativeMagic(raw *bufio.Reader) bool {
+	magic, _ := raw.Peek(len(native.Magic)) // An error recurs at the next read.
+	return string(magic) == native.Magic
 }
 
 // raw reopens the file and returns its decompressed content in the original encoding.
@@ -209,7 +235,7 @@ func (f *File) text() (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.encoding.reader(raw), nil
+	return decode(raw, f.encoding)
 }
 
 // cellError returns the error for an invalid cell.
@@ -248,22 +274,6 @@ func (f *File) IsTable() bool {
 	return is
 }
 
-// Doubts returns the guesses about a table of which the user should be warned.
-func (f *File) Doubts() []guess.Doubt {
-	if t, is := f.reader.(*table); is {
-		return t.doubts
-	}
-	return nil
-}
-
-// DoubtsOfValues returns the further doubts that the samples of the current pass raise.
-func (f *File) DoubtsOfValues() []guess.Doubt {
-	if t, is := f.reader.(*table); is {
-		return t.splitMeter()
-	}
-	return nil
-}
-
 // Extensions returns the ways to import the columns that a table skips.
 func (f *File) Extensions() guess.Extensions {
 	if t, is := f.reader.(*table); is {
@@ -283,7 +293,6 @@ func (f *File) Roles() guess.Roles {
 // Notes returns what the current pass has found so far.
 func (f *File) Notes() Notes {
 	n := f.notes()
-	n.Windows1252 = f.encoding.windows1252
 	n.Roles = f.Roles()
 	return n
 }

@@ -169,7 +169,7 @@ func TestFiles(t *testing.T) {
 	f("autumn backwards",
 		"time,value|2025-10-26 04:00,1|2025-10-26 03:00,2|2025-10-26 02:00,3|2025-10-26 02:00,4|2025-10-26 01:30,5",
 		"2025-10-26T03:00 m 1|2025-10-26T02:00 m 2|2025-10-26T01:00 m 3|2025-10-26T01:00 m 4|2025-10-25T23:30 m 5",
-		local)
+		declared(func(o *samplefile.Options) { o.Zone, o.RepeatedHour = local.Zone, "order" }))
 	f("spring", "time,value|2025-03-30 02:30,1", "…expected a time that clocks in Europe/Rome have shown", local)
 	f("spring without a value", "time,value|2025-03-30 01:30,1|2025-03-30 02:30,|2025-03-30 03:30,3",
 		"2025-03-30T00:30 m 1|2025-03-30T01:30 m 3", local)
@@ -302,15 +302,28 @@ func TestFiles(t *testing.T) {
 		f("name in tags", sample+`,"tags":{"__name__":"m"}}`, one)
 	}
 	f("no header", "2025-11-27 10:30,75.5|2025-11-28,1", "…expected a line with the names of the columns first")
-	f("Windows-1252", "timestamp,value,site|2025-11-27 10:30,1,K\xf6ln|2025-11-27 10:30,2,K\xe4ln",
-		`2025-11-27T10:30 m{site="Köln"} 1|2025-11-27T10:30 m{site="Käln"} 2`)
-	f("two encodings", "timestamp,value,site|2025-11-27 10:30,1,K\xf6ln|2025-11-27 10:30,2,Köln",
-		"line 2 is not UTF-8, but line 3 is; expected one encoding")
+	encoded := func(name string) samplefile.Options {
+		return declared(func(o *samplefile.Options) { o.Encoding = name })
+	}
+	const sites = "timestamp,value,site|2025-11-27 10:30,1,"
+	f("Windows-1252", sites+"K\xf6ln|2025-11-27 10:30,2,K\xe4ln",
+		`2025-11-27T10:30 m{site="Köln"} 1|2025-11-27T10:30 m{site="Käln"} 2`, encoded("windows-1252"))
+	f("Windows-1250", sites+"\xa3\xf3d\x9f", `2025-11-27T10:30 m{site="Łódź"} 1`, encoded("windows-1250"))
+	f("Shift JIS", sites+"\x8f\xbc\x93c", `2025-11-27T10:30 m{site="松田"} 1`, encoded("shift_jis"))
+	f("wrong code page", sites+"\x8f\xbc\x93c", "…line 2 is not windows-1252", encoded("windows-1252"))
+	f("mark before name", "\ufeff"+sites+"Köln", `2025-11-27T10:30 m{site="Köln"} 1`, encoded("windows-1252"))
+	f("unknown encoding", sites+"a", "…--encoding", encoded("klingon"))
+	for _, name := range []string{"", "utf-8"} {
+		f("no UTF-8", sites+"Köln|2025-11-27 10:30,2,K\xf6ln", "…line 3 is not UTF-8", encoded(name))
+	}
+	f("late byte", strings.Repeat("m 1|", 300_000)+"m{a=\"\xf6\"} 1", "…line 300001 is not UTF-8")
 	utf16 := "\xff\xfe"
 	for _, c := range "timestamp\tvalue\tcity\r\n2025-11-27 10:30\t75,5\tZürich\r\n" {
 		utf16 += string([]byte{byte(c), 0}) //nolint:perfsprint // short strings
 	}
 	f("UTF-16", utf16, `2025-11-27T10:30 m{city="Zürich"} 75.5`)
+	f("UTF-16 without a mark", utf16[2:], "…--encoding utf-16le")
+	f("named UTF-16", utf16[2:], `2025-11-27T10:30 m{city="Zürich"} 75.5`, encoded("utf-16le"))
 	f("spreadsheet file", "PK\x03\x04", "…save the sheet as CSV")
 	f("binary", "ab\x00", "…not text")
 	f("escapes", "a\x1b[31mred,b|1,2", `…"a\x1b[31mred"`)
@@ -671,11 +684,17 @@ func TestFiles(t *testing.T) {
 	}
 }
 
+// inMemory saves a stream.
+func inMemory(in io.Reader) (func() (io.ReadCloser, error), error) {
+	content, err := io.ReadAll(in)
+	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil }, err
+}
+
 // TestStreamOfOneLine reads an array that is longer than the analyzed head.
 func TestStreamOfOneLine(t *testing.T) {
 	const records = 40_000
 	one := `{"time":"2025-11-27T10:30:00Z","temp":21.5}`
-	f, err := samplefile.Stream(strings.NewReader("["+strings.Repeat(one+",", records-1)+one+"]"), options(t))
+	f, err := samplefile.Stream(strings.NewReader("["+strings.Repeat(one+",", records-1)+one+"]"), options(t), inMemory)
 	if err == nil {
 		err = f.Restart()
 	}

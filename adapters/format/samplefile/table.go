@@ -1,10 +1,10 @@
 package samplefile
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
@@ -25,7 +25,6 @@ type table struct {
 	options      Options
 	idColumn     int             // in the layout, or -1; columns and rows lack it
 	stringSeries map[string]bool // keys of the series that have strings instead of numbers
-	doubts       []guess.Doubt
 	// State of the current pass.
 	rows        *rowReader
 	series      map[string][]metric.Series // by the cells of the tags and the metric name
@@ -34,6 +33,7 @@ type table struct {
 	pending     []Sample // of the current row
 	taken       int      // of pending
 	untimed     row      // without a time, after data rows; its line is 0 if there is none
+	lastGap     error    // see checkUntimed
 	begun       bool
 	hasRows     bool // next has returned one
 	otherHeader row  // of the table that the current row is in, unless that is this one
@@ -57,8 +57,6 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 		err = l.offerHeaderInstead(err, o)
 	case err != nil: // Without rows, no column has times or numbers.
 		return nil, invalid("the file has only a header, on line %d; expected rows below it", l.line)
-	default:
-		t.doubts = append(t.doubts, doubt(nil, "the file has only a header, on line ", strconv.Itoa(l.line)))
 	}
 	return t, err
 }
@@ -75,7 +73,6 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 		return nil, err
 	}
 	t.first = t.columns
-	t.doubts = append(doubtInfluxQL(l, o), t.columns.warnings...)
 	if t.hourly {
 		t.hours.name = t.names[t.columns.times[1]]
 	}
@@ -89,8 +86,7 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 	if err := t.observe(text); err != nil {
 		return nil, err
 	}
-	t.checkZoneName(l.rows)
-	if err := t.checkZoneColumn(l.rows); err != nil || !t.times.hasTransitions {
+	if err := cmp.Or(t.checkZoneName(l.rows), t.checkZoneColumn(l.rows)); err != nil || !t.times.hasTransitions {
 		return t, err
 	}
 	if err := t.observeLocalTimes(text); err != nil {
@@ -163,7 +159,7 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 	if err := t.times.decide(); err != nil {
 		return err
 	}
-	if err := t.hours.decide(t.options.TimeFormat); err != nil {
+	if err := t.hours.decide(t.options.TimeFormat, t.times.dateFormat()); err != nil {
 		return err
 	}
 	if err := t.checkTexts(text); err != nil || t.annotated && t.options.infersColumns() {
@@ -224,14 +220,14 @@ func (t *table) restart(text io.Reader) {
 	t.rows = &rowReader{lineReader: newLineReader(text), separator: t.separator}
 	if t.layout.records {
 		t.rows.records = newRecords(text, t.layout.header)
-		t.rows.records.isHead = t.options.isHead
 	}
 	t.series, t.pending, t.begun, t.untimed, t.found = map[string][]metric.Series{}, nil, false, row{}, Notes{}
 	t.hasRows = false
+	t.lastGap = nil
 	t.otherHeader = row{}
 	t.setColumns(t.first)
 	t.times.restart()
-	if len(t.tags) > 0 && len(t.options.Tags) == 0 && !t.hasIDs && !t.export && !t.annotated {
+	if len(t.tags) > 0 && !t.options.decidesByTags(meterTopic) && !t.hasIDs && !t.export && !t.annotated {
 		t.meters = newMeterCheck(len(t.values))
 	}
 }
@@ -259,7 +255,7 @@ func (t *table) next() ([]string, error) {
 			continue
 		}
 		if t.comments.isComment(r) {
-			if err := t.skipComment(cells); err != nil {
+			if err := cmp.Or(t.checkComment(r), t.skipComment(cells)); err != nil {
 				return nil, err
 			}
 			continue
@@ -345,6 +341,9 @@ func (t *table) timeOf(cells []string) string {
 	if t.hourly {
 		return dayOf(at) + t.hours.clock(t.hourOf(cells))
 	}
+	if len(t.options.Times) > 1 {
+		return t.joinTime(cells)
+	}
 	if len(t.columns.times) > 1 {
 		at = dayOf(at) + " " + strings.TrimSpace(cells[t.columns.times[1]])
 	}
@@ -358,7 +357,9 @@ func (t *table) Next() (Sample, error) {
 	for t.taken >= len(t.pending) {
 		t.pending, t.taken = t.pending[:0], 0
 		cells, err := t.next()
-		if err != nil {
+		if errors.Is(err, io.EOF) {
+			return Sample{}, cmp.Or(t.lastGap, t.checkMeters(), err)
+		} else if err != nil {
 			return Sample{}, err
 		}
 		if err := t.read(cells); err != nil {
@@ -372,7 +373,13 @@ func (t *table) Next() (Sample, error) {
 // read adds the samples of a row to pending.
 func (t *table) read(cells []string) error {
 	line, text := t.rows.first, t.timeOf(cells)
-	if t.isAboveData(line, text) || (!strings.ContainsAny(text, "0123456789") && (t.begun || !t.hasValue(cells))) {
+	isUntimed := !strings.ContainsAny(text, "0123456789")
+	if isUntimed {
+		if err := t.checkUntimed(cells, line); err != nil {
+			return err
+		}
+	}
+	if t.isAboveData(line, text) || (isUntimed && (t.begun || !t.hasValue(cells))) {
 		// a row with units, or one with a total
 		t.found.Untimed.Add(1, "", line)
 		if t.untimed.line == 0 && t.begun {
@@ -446,15 +453,6 @@ func (t *table) read(cells []string) error {
 		t.pending = append(t.pending, Sample{Observation: o, Line: line, ID: id})
 	}
 	return nil
-}
-
-// untimedError is the error for a row without a time between those with data.
-func (t *table) untimedError() error {
-	r := t.untimed
-	if joinCells(r.cells, t.columns.times[:1]) == t.times.name {
-		return secondTableError(r.line, "each table in a file of its own")
-	}
-	return t.offerSkipping(r.cells, invalid("line %d has no time; expected one in %s", r.line, quote(t.times.name)))
 }
 
 func (t *table) hasValue(cells []string) bool {
@@ -544,7 +542,10 @@ func (t *table) usedColumns() guess.Roles {
 
 // notes implements reader.
 func (t *table) notes() Notes {
-	t.found.Zone = t.times.assumedZone()
+	t.found.setZone(t.times.assumedZone())
+	if t.isEmpty {
+		t.found.OnlyHeaders = Skipped{Count: 1, Line: t.line}
+	}
 	t.found.Ignored = t.ignored
 	if t.rows != nil && t.rows.records != nil {
 		t.found.Arrays = t.rows.records.arrays

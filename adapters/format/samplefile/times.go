@@ -1,6 +1,7 @@
 package samplefile
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -122,12 +123,17 @@ func zoneIn(name string) *time.Location {
 	return time.FixedZone(at.Format("-07:00"), 60*minutes)
 }
 
-// assumedZone returns the zone used for times without an offset, or "" if there were none.
-func (t *timeParser) assumedZone() string {
+// assumedZone returns the zone used for times without an offset, or nil if there were none.
+func (t *timeParser) assumedZone() *time.Location {
 	if !t.unzoned {
-		return ""
+		return nil
 	}
-	return t.zone.String()
+	return t.zone
+}
+
+// dateFormat returns a value of --time-format for the order that decide has chosen.
+func (t *timeParser) dateFormat() string {
+	return cmp.Or(map[order]string{dayFirst: "dd/mm/yyyy", monthFirst: "mm/dd/yyyy"}[t.order], "yyyy-mm-dd")
 }
 
 // restart resets the state of the current pass.
@@ -271,7 +277,9 @@ func (t *timeParser) read(text string, line int) (metric.Timestamp, error) {
 		return metric.TimestampOf(clock.Add(-m.offset))
 	}
 	at, err := t.local(clock, m.zone)
-	if err != nil {
+	if place := placesByAbbreviation[m.zone]; err != nil && place != "" && t.zone == time.UTC {
+		return 0, stop(t.reject(text, line, err.Error()), zoneChoices([]string{place})...)
+	} else if err != nil {
 		return 0, t.reject(text, line, err.Error())
 	}
 	return metric.TimestampOf(at)
@@ -305,14 +313,17 @@ func (t *timeParser) readNumber(text string) (metric.Timestamp, bool) {
 func (t *timeParser) readLoose(text string, line int) (metric.Timestamp, error) {
 	at, err := calendar.ParseTime(t.name, text, beforeAll, false)
 	if err == nil {
-		if len(text) <= len("20060102") && t.zone != time.UTC { // no Unix timestamp is this short
+		isShort := len(text) <= len("20060102") && text != "0" // no other Unix timestamp is this short
+		isUnix := !isShort && strings.Trim(text, "0123456789.") == ""
+		isLocal := isShort || (!isUnix && calendar.IsLocalTime(text))
+		if isLocal && t.zone != time.UTC {
 			local, err := t.local(at.Time(), "")
 			if err != nil {
 				return 0, t.reject(text, line, err.Error())
 			}
 			return metric.TimestampOf(local)
 		}
-		t.unzoned = t.unzoned || len(text) <= len("20060102") && text != "0"
+		t.unzoned = t.unzoned || isLocal
 		return at, nil
 	}
 	if days, wrong := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); wrong == nil && days >= serialMin &&

@@ -98,8 +98,8 @@ func checkTotals(read []row, at int) error {
 			if top < at || !e.addsUp || !e.hasLabel {
 				choices = append(choices, headerChoices(read, at)...) // They may be depths, or the numbers of sensors.
 			}
-			return &guess.DoubtError{Doubt: doubt(choices,
-				totals, "; the header may be line ", strconv.Itoa(r.line), " (", quoteNames(r.names()), ")")}
+			return doubt(choices,
+				totals, "; the header may be line ", strconv.Itoa(r.line), " (", quoteNames(r.names()), ")")
 		}
 	}
 	if top == at && e.hasLabel && e.addsUp {
@@ -142,6 +142,9 @@ func headerChoices(read []row, at int) []guess.Choice {
 
 // isAboveData reports whether a row before the first one with data lacks a time, as one with totals does.
 func (t *table) isAboveData(line int, time string) bool {
+	if line >= t.dataLine {
+		return false
+	}
 	isTotal := totalLabels.MatchString(time) || (line == t.totalLine && !isFigure(time))
-	return line < t.dataLine && (isTotal || !strings.ContainsAny(time, "0123456789"))
+	return isTotal || !strings.ContainsAny(time, "0123456789")
 }

@@ -7,17 +7,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
-// warnOfUnits names the inferred tags that look like measurements in a unit that is not listed, such as 21.7*C.
-func (c *columns) warnOfUnits(stats []columnStats, o Options) {
+// checkUnknownUnits stops at inferred tags that look like measurements in a unit that is not listed, such as 21.7*C.
+func (c *columns) checkUnknownUnits(stats []columnStats, o Options) error {
+	const topic = "unit"
 	names := c.namesOf(slices.DeleteFunc(slices.Clone(c.tags), func(i int) bool { return !stats[i].hasUnknownUnit() }))
-	if len(names) == 0 || len(o.Tags) > 0 {
-		return
+	if len(names) == 0 || o.decidesByTags(topic) {
+		return nil
 	}
 	used := c.used()
-	choice := used.WithValues(slices.Concat(used.Values, names)...).
-		Choice("to store " + quoteNames(names) + " as values")
-	c.warnings = append(c.warnings, doubt([]guess.Choice{choice},
-		"the numbers in ", quoteNames(names), " have an unknown unit, so they become tags instead of values"))
+	measured := used.WithValues(slices.Concat(used.Values, names)...)
+	return doubt([]guess.Choice{
+		measured.Choice("to store " + quoteNames(names) + " as values"),
+		used.Choice("to store " + quoteNames(names) + " as tags").Deciding(topic),
+	}, "the numbers in ", quoteNames(names), " have an unknown unit, so they may be values or tags")
 }
 
 // hasUnknownUnit reports whether the cells are varying decimals with one unit that is not listed.

@@ -1,10 +1,10 @@
 package samplefile
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
@@ -30,19 +30,19 @@ var placesByAbbreviation = map[string]string{
 	"EEST": "Europe/Athens", "JST": "Asia/Tokyo", "AEST": "Australia/Sydney", "AEDT": "Australia/Sydney",
 }
 
-// checkZoneColumn stops if times are about to be taken as UTC although a column names another zone. With several zones,
-// or as a named tag, the column may describe customers instead, so it only warns. So it does for an unknown name.
+// checkZoneColumn stops if times are about to be taken as UTC although a column names another zone.
 func (t *table) checkZoneColumn(rows [][]string) error {
 	at := slices.IndexFunc(t.names, zoneNames.MatchString)
-	if at < 0 || t.options.Zone != nil || t.export || namesZone(t.times.name) {
+	if at < 0 || t.options.Zone != nil || t.export || t.times.zone != time.UTC || namesZone(t.times.name) {
 		return nil
 	}
-	zones := map[string]bool{}
-	var example, suggestion string
+	var zones []string
+	var example string
 	for _, cells := range rows {
 		cell := joinCells(cells, []int{at})
 		m, isTime := parseMoment(joinCells(cells, t.columns.times))
-		if !isTime || !m.timed || m.zoned || isGap(cell) || utcCell.MatchString(cell) {
+		isLocal := (isTime && m.timed && !m.zoned) || t.hasLocalTime(cells)
+		if !isLocal || isGap(cell) || utcCell.MatchString(cell) {
 			continue
 		}
 		parts := zoneCell.FindStringSubmatch(cell)
@@ -53,34 +53,24 @@ func (t *table) checkZoneColumn(rows [][]string) error {
 		if zone == "" && strings.EqualFold(t.names[at], "zone") {
 			return nil // of a building, a grid or a cloud
 		}
-		zones[cmp.Or(zone, cell)] = true
-		example, suggestion = cell, zone
+		if zone != "" && !slices.Contains(zones, zone) && len(zones) < choicesMax {
+			zones = append(zones, zone)
+		}
+		example = cell
 	}
-	if len(zones) == 0 {
+	if example == "" {
 		return nil
 	}
-	var choices []guess.Choice
-	hint := "; they are taken as UTC. To change that, delete this import with rm first, since its rows would count " +
-		"twice; --time-zone sets one zone for a whole file"
-	if len(zones) == 1 && suggestion != "" {
-		choices = append(choices, guess.NewChoice("if they are local times", "time-zone", suggestion))
-		hint = ""
+	hint := ""
+	if len(zones) != 1 {
+		hint = "; --time-zone sets one zone for a whole file, so import the rows of each zone separately"
 	}
-	d := doubt(append(choices, inUTC()),
+	return doubt(append(zoneChoices(zones), inUTC()),
 		"the times have no offset, and the column ", quote(t.names[at]), " has zones such as ", quote(example), hint)
-	if len(zones) > 1 || suggestion == "" || columnOf(except(t.options.Tags, t.options.advisedTags), t.names[at]) >= 0 {
-		t.doubts = append(t.doubts, d)
-		return nil
-	}
-	return &guess.DoubtError{Doubt: d}
 }
 
 // inUTC confirms the default zone.
-func inUTC() guess.Choice {
-	c := guess.NewChoice("if they are in UTC", "time-zone", "UTC")
-	c.IsCurrent = true
-	return c
-}
+func inUTC() guess.Choice { return guess.NewChoice("if they are in UTC", "time-zone", "UTC") }
 
 // namesZone reports whether the name of a time column has its zone.
 func namesZone(name string) bool {

@@ -72,11 +72,11 @@ func isOrdinaryWord(word, name string) bool {
 	return !standsOut && slices.Contains([]string{"ET", "IST", "WET", "WEST"}, upper)
 }
 
-// checkZoneName warns if times of day are taken as UTC although the name of their column has another zone. Applying it
-// would move the rows that earlier releases have stored, so that another import would count them twice.
-func (t *table) checkZoneName(rows [][]string) {
+// checkZoneName stops if times of day would be taken as UTC although the name of their column has another zone. Such
+// a name seldom says whether the clocks change, and earlier releases have stored its rows in UTC.
+func (t *table) checkZoneName(rows [][]string) error {
 	if t.options.Zone != nil || t.times.zone != time.UTC {
-		return
+		return nil
 	}
 	for _, name := range t.namesOf(t.columns.times) {
 		zones := zonesInName(name)
@@ -84,18 +84,22 @@ func (t *table) checkZoneName(rows [][]string) {
 		if len(zones)+len(choices) == 0 || !slices.ContainsFunc(rows, t.hasLocalTime) {
 			continue
 		}
-		for _, zone := range zones {
-			meaning := "if they are local times in " + zone
-			if !strings.Contains(zone, "/") {
-				meaning = "if their offset is " + zone + " all year"
-			}
-			choices = append(choices, guess.NewChoice(meaning, "time-zone", zone))
-		}
-		t.doubts = append(t.doubts, doubt(append(choices, inUTC()),
-			"the times are taken as UTC, although the name of the column ", quote(name), " has another zone; ",
-			"the flag that corrects this is needed for every later import, too"))
-		return
+		return doubt(slices.Concat(choices, zoneChoices(zones), []guess.Choice{inUTC()}),
+			"the times have no offset, and the name of the column ", quote(name), " has another zone than UTC")
 	}
+	return nil
+}
+
+// zoneChoices offers values of --time-zone.
+func zoneChoices(zones []string) (choices []guess.Choice) {
+	for _, zone := range zones {
+		meaning := "if they are local times in " + zone
+		if !strings.Contains(zone, "/") {
+			meaning = "if their offset is " + zone + " all year"
+		}
+		choices = append(choices, guess.NewChoice(meaning, "time-zone", zone))
+	}
+	return choices
 }
 
 // columnsInUTC offers the skipped columns with times in UTC, if the inferred time column is called local and differs.

@@ -1,4 +1,4 @@
-// Package advice decides what to recommend after an import has stopped or warned, and above all which deletion is
+// Package advice decides what to recommend after an import has stopped or ended, and above all which deletion is
 // safe. ../DESIGN.md gives the reasons.
 package advice
 
@@ -36,7 +36,8 @@ func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop
 		return nil
 	}
 	if d, is := errors.AsType[*guess.DoubtError](stop); is {
-		return guess.Remedies(s.togetherOrApart(s.settle(ctx, d.Choices...))...)
+		choices := s.togetherOrApart(s.settle(ctx, d.Choices...))
+		return append(guess.Remedies(choices...), s.hintOfNamedTags(choices)...)
 	}
 	d, is := errors.AsType[*inbound.DoublingError](stop)
 	switch {
@@ -46,6 +47,12 @@ func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop
 		return s.twoValues(ctx)
 	case d.Doubling == inbound.OtherTags:
 		return s.otherTags(ctx, d)
+	case d.Doubling == inbound.Overlap:
+		return s.overlaps(d.Overlaps)
+	case d.Doubling == inbound.OtherZone:
+		return s.otherZone(ctx, d)
+	case d.Doubling == inbound.SharedID, d.Doubling == inbound.OtherTime:
+		return s.repeatedIDs(d)
 	}
 	return s.knownIDs(d)
 }
@@ -72,10 +79,19 @@ func (s *situation) togetherOrApart(choices []guess.Choice) (all []guess.Choice)
 // keepingRoles names the columns that a choice leaves open, since a deletion changes what is inferred. The tags of
 // events stay inferred, because named ones tell events apart.
 func (s *situation) keepingRoles(c guess.Choice) guess.Choice {
-	if s.Roles.AreFixed || s.RolesDiffer || s.Roles.ID != "" {
+	if !s.Roles.IsTable() || s.Roles.AreFixed || s.RolesDiffer || s.Roles.ID != "" {
 		return c
 	}
 	return s.Roles.Choice(c.Meaning).With(c.Flags...)
+}
+
+// hintOfNamedTags warns of what naming the tags does to events, if a choice names them.
+func (s *situation) hintOfNamedTags(choices []guess.Choice) []guess.Remedy {
+	namesTags := slices.ContainsFunc(choices, func(c guess.Choice) bool { return c.Sets("tag") })
+	if (!s.NamesIDs && s.Roles.ID == "") || !namesTags {
+		return nil
+	}
+	return []guess.Remedy{hint("--tag tells events with one ID apart, so omit a column that later exports change")}
 }
 
 // hint returns a remedy without a command.

@@ -98,10 +98,13 @@ func TestStops(t *testing.T) {
 	f(open, parse("order status channel", "1,5,x,open,web", "id order"),
 		"stored series: --tag=status --value=cost", "--move=true", again)
 
-	// Warnings.
-	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"), "different events: --tag=status")
-	f(open, parse("order status", "0,1,y,open 2,5,x,open", "id order"), "--move=true")
-	f(open, parse("order status", "0,1,y,open 2,7,x,open", "id order"), again)
+	const add = "different events: --add=true"
+	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"), "second file", add)
+	f(open, parse("order status", "0,1,y,open 2,5,x,open", "id order"), "--move=true", add)
+	f(open, parse("order status", "0,1,y,open 2,7,x,open", "id order"), "rm --id", add)
+
+	// Other values.
+	f(plain, parse("kind", "1,5,a 2,7,a"), "--replace=true", "--add=true")
 }
 
 func TestEventsInTwoFiles(t *testing.T) {
@@ -120,51 +123,31 @@ func TestEventsInTwoFiles(t *testing.T) {
 }
 
 func TestObstaclesToADeletion(t *testing.T) {
-	f := func(s *server, change func(*inbound.ImportSummary), want string) {
+	f := func(s *server, change func(*inbound.ImportSummary), want ...string) {
 		t.Helper()
 		input := parse("kind", "1,5,a 2,6,b")
 		input.change = func(summary *inbound.ImportSummary) {
-			summary.Doubts = []guess.Doubt{{Choices: []guess.Choice{guess.NewChoice("local", "tag", "kind")}}}
+			summary.Extensions.Tags = []guess.Choice{guess.NewChoice("local", "tag", "kind")}
 			change(summary)
 		}
 		remedies, _ := s.imports(t.Context(), input)
-		expect(t, remedies, want)
+		expect(t, remedies, want...)
 	}
 	same := func(*inbound.ImportSummary) {}
-	f(&server{}, same, "local: delete 2 of [] in days 1-2; --value=cost --tag=kind")
+	f(&server{}, same, "local: delete 2 of [] in days 1-2; --tag=kind")
 	f(&server{samples: parse("kind", "1,7,c").rows()}, same, "delete 2 of [{kind a} {kind b}]")
 	f(&server{samples: parse("kind", "1,7,b").rows()}, same, "select 3 samples, of which the input has 2")
 	f(&server{countErr: errors.New("forbidden")}, same, "cannot be counted: forbidden")
 	f(&server{}, func(s *inbound.ImportSummary) { s.ClosedBefore = new(2 * day) }, "closed for the archive")
-	f(&server{}, func(s *inbound.ImportSummary) { s.IsRereadable = false }, "cannot be repeated")
-	f(&server{}, func(s *inbound.ImportSummary) { s.IsNew = true }, "cannot be repeated")
-	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun = true }, "local: --value=cost --tag=kind")
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsRereadable = false })
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsNew = true })
+	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun = true }, "local: --tag=kind")
 	f(&server{}, func(s *inbound.ImportSummary) { s.IsDryRun, s.Present = true, 1 }, "this is a dry run")
-}
-
-func TestOtherTimesGetNoDeletion(t *testing.T) {
-	f := func(isDryRun bool, choices []guess.Choice, want string) {
-		t.Helper()
-		input := parse("kind", "1,5,a 2,6,b")
-		input.change = func(s *inbound.ImportSummary) {
-			s.IsDryRun = isDryRun
-			for _, c := range choices {
-				s.Doubts = append(s.Doubts, guess.Doubt{Choices: []guess.Choice{c}})
-			}
-		}
-		remedies, _ := (&server{}).imports(t.Context(), input)
-		expect(t, remedies, want)
-	}
-	zone := guess.NewChoice("local", "time-zone", "+01:00")
-	f(false, []guess.Choice{zone}, "local: not, because rows of neighboring files")
-	f(false, []guess.Choice{guess.NewChoice("paid", "time", "paid")}, "paid: not, because rows of neighboring files")
-	f(true, []guess.Choice{zone}, "local: --time-zone=+01:00")
-	f(false, []guess.Choice{zone, guess.NewChoice("one meter", "tag", "")}, "one meter: delete 2")
 }
 
 func TestOneCommandSettlesAllDoubts(t *testing.T) {
 	doubt := func(choices ...guess.Choice) error {
-		return &guess.DoubtError{Doubt: guess.Doubt{Problem: errors.New("unclear"), Choices: choices}}
+		return &guess.DoubtError{Problem: errors.New("unclear"), Choices: choices}
 	}
 	s := &server{}
 	input := table{server: s, try: func(c guess.Choice) error {
@@ -185,6 +168,6 @@ func TestOneCommandSettlesAllDoubts(t *testing.T) {
 	const broken = "if shipped, correct or remove this first: line 3 has no time:"
 	f(nil, "if ordered, and to name it: --time=Ordered --metric=bill", broken)
 	f(func(s *inbound.ImportSummary) { s.Files = []string{"a", "b"} }, "file={file}", broken)
-	f(func(s *inbound.ImportSummary) { s.IsRereadable = false }, "--time=Ordered", "--time=Shipped")
+	f(func(s *inbound.ImportSummary) { s.IsRereadable = false }, "--time=Ordered --metric=bill", broken)
 	f(func(s *inbound.ImportSummary) { s.Stored = 1 })
 }

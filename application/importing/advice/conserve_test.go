@@ -157,21 +157,13 @@ func TestAlternativesConserveTheTotal(t *testing.T) {
 		bill, columns := drawBill(t, ours), []string{"service", "owner"}
 		s := drawServer(t, columns[:1])
 		isAlone := len(s.samples) == 0
-		input := table{columns: columns}.with(tagFlag("service"))
+		input := table{columns: columns}.with(tagFlag("service"), guess.Flag{Name: "add", Values: []string{"true"}})
 		earlier := input
 		earlier.lines = between(bill, 0, rapid.IntRange(-1, 20).Draw(t, "last day of the earlier export"))
 		s.samples = append(s.samples, earlier.rows()...)
 		input.lines = between(bill, rapid.IntRange(0, 20).Draw(t, "first day"), daysMax)
 		choices := []guess.Choice{input.roles().WithTags("owner").Choice("to add the tag")}
 		input.change = func(s *inbound.ImportSummary) { s.Extensions.Tags = choices }
-		if rapid.Bool().Draw(t, "has a doubt") {
-			keep := input.roles().Choice("to confirm")
-			keep.IsCurrent = true
-			doubt := guess.Doubt{
-				Choices: append(choices, keep, input.roles().WithoutTags("service").Choice("to merge")),
-			}
-			input.change = func(s *inbound.ImportSummary) { s.Doubts = []guess.Doubt{doubt, doubt} }
-		}
 
 		remedies, err := s.imports(t.Context(), input)
 		if err != nil {

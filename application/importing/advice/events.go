@@ -10,22 +10,20 @@ import (
 
 const ifInputIsRight = "if they are the same events, and the input is right"
 
-// AdviseMatches implements inbound.ImportAdviser.
-func (a adviser) AdviseMatches(
-	input inbound.ImportInput, reply inbound.UploadReply,
-) (shared, elsewhere []guess.Remedy) {
-	s := a.situationOf(input)
-	if reply.Shared.Count > 0 {
-		shared = guess.Remedies(s.keepingBoth(reply.Shared))
-	}
-	switch m := reply.Elsewhere; {
-	case m.Count == 0:
-	case len(m.Tags) == 0 && m.Row.Value == m.Other.Value:
-		elsewhere = guess.Remedies(moving(ifInputIsRight))
+// repeatedIDs returns the remedies for IDs that may rightly count more than once, as those of items or refunds do.
+func (s *situation) repeatedIDs(d *inbound.DoublingError) (remedies []guess.Remedy) {
+	m := d.Matches
+	switch isTwin := len(m.Tags) == 0 && m.Row.Value == m.Other.Value; {
+	case d.Doubling == inbound.SharedID:
+		remedies = append(remedies, hint("if one row updates the other, move the later one to a second file"))
+	case !isTwin:
+		remedies = append(remedies, hint("if they are the same events, delete the wrong ones first, as by rm --id"))
+	case m.Other.Source == inbound.StoredSource:
+		remedies = guess.Remedies(moving(ifInputIsRight))
 	default:
-		elsewhere = guess.Remedies(s.keepingBoth(m))
+		remedies = s.oneByOne(m)
 	}
-	return shared, elsewhere
+	return append(remedies, guess.Remedy{Choice: switching("if they are different events", "add")})
 }
 
 // twoValues returns the way to import rows without their IDs, unless some of them may be stored with those.

@@ -47,11 +47,14 @@ func (s *situation) otherTags(ctx context.Context, d *inbound.DoublingError) (re
 // conditionOf says when the rows are the stored samples, and returns the flags with which revised ones then count once.
 func conditionOf(d *inbound.DoublingError) (ifSame string, corrections []guess.Flag) {
 	ifSame = "if they are the same rows, "
+	adding := switching("", "add").Flags // The rows would lie beside the rivals.
 	switch {
+	case d.Revised == 0 && d.HasRivals:
+		return ifSame, adding
 	case d.Revised == 0:
 		return ifSame, nil
 	case d.HasRivals: // --replace would remove those, too.
-		return ifSame + "and the input corrects none, ", nil
+		return ifSame + "and the input corrects none, ", adding
 	}
 	return ifSame + "and the input corrects " + samples(d.Revised) + ", ",
 		[]guess.Flag{{Name: "replace", Values: []string{"true"}}}

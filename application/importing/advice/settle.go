@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
-// trialsMax bounds how often the files are read to complete the choices of one stop or warning.
+// trialsMax bounds how often the files are read to complete the choices of one stop.
 const trialsMax = 40
 
 // settle reads the files with each choice, and combines it with the choices of the stops that it runs into. A choice
@@ -26,7 +26,7 @@ func (s *situation) settle(ctx context.Context, choices ...guess.Choice) (settle
 				Meaning: "name the metric with --metric; --tag 'file={file}' keeps the series of the files apart",
 			})
 			continue
-		case trials < trialsMax && s.IsRereadable:
+		case trials < trialsMax:
 			err = s.input.Try(ctx, c)
 		}
 		if further := combine(c, err); len(further) > 0 {
@@ -48,7 +48,12 @@ func combine(c guess.Choice, err error) (combined []guess.Choice) {
 		return nil
 	}
 	for _, next := range d.Choices {
-		if both := c.With(next.Flags...); !reflect.DeepEqual(both, c) {
+		isNew := slices.ContainsFunc(
+			next.Decides,
+			func(doubt string) bool { return !slices.Contains(c.Decides, doubt) },
+		)
+		if both := c.With(next.Flags...); isNew || !reflect.DeepEqual(both, c) {
+			both = both.Deciding(next.Decides...)
 			both.Meaning += ", and " + next.Meaning
 			combined = append(combined, both)
 		}

@@ -73,6 +73,38 @@ func (s *server) Count(_ context.Context, selection guess.Selection) (count int,
 	return count, s.countErr
 }
 
+func (s *server) ScanFirst(ctx context.Context, of guess.Selection, limit int, visit func(rawdata.Run)) error {
+	name, _ := metric.New(of.Metrics[0])
+	return s.Scan(ctx, name, of.From, of.To, func(run rawdata.Run) {
+		if limit--; limit >= 0 {
+			visit(run)
+		}
+	})
+}
+
+func (s *server) Compare(_ context.Context, rows []merge.InputRow) (present, differing int, _ error) {
+	for len(rows) > 0 {
+		first, added, end := rows[0], 0, 0
+		lacked := slices.DeleteFunc(slices.Clone(s.samples), func(r merge.InputRow) bool { return !r.IsTied(first) })
+		for ; end < len(rows) && rows[end].IsTied(first); end++ {
+			if i := slices.IndexFunc(
+				lacked,
+				func(r merge.InputRow) bool { return r.Value == rows[end].Value },
+			); i >= 0 {
+				lacked = slices.Delete(lacked, i, i+1)
+				present++
+			} else {
+				added++
+			}
+		}
+		if len(lacked) > 0 && first.Copy == 0 {
+			differing += added
+		}
+		rows = rows[end:]
+	}
+	return present, differing, nil
+}
+
 func (*server) CheckRemoval(context.Context, merge.InputRow) error { return nil }
 
 func (s *server) Remove(_ context.Context, event merge.InputRow, _ []string) error {
@@ -204,7 +236,7 @@ func (t table) Identity(context.Context) inbound.ImportIdentity {
 	name, own, stored := must(metric.New("cost")), regionOf(t.rows()), regionOf(t.server.samples)
 	identity := inbound.ImportIdentity{
 		NewTags: map[metric.Metric][]string{}, DroppedTags: map[metric.Metric][]string{},
-		Columns: t.roles().All, Moves: len(t.flags["move"]) > 0,
+		Columns: t.roles().All, Moves: len(t.flags["move"]) > 0, Adds: len(t.flags["add"]) > 0,
 	}
 	for _, tag := range t.flags["tag"] {
 		if key, _, _ := strings.Cut(tag, "="); key != "" {
@@ -254,7 +286,7 @@ func (s *spool) ReadAt(p []byte, at int64) (int, error) {
 	return bytes.NewReader(s.Bytes()).ReadAt(p, at)
 }
 
-// imports uploads a table, and returns the remedies for its stop, or else for its warnings.
+// imports uploads a table, and returns the remedies for its stop, or else for its skipped columns.
 func (s *server) imports(ctx context.Context, t table) ([]guess.Remedy, error) {
 	t.server = s
 	uploader := upload.New(s, &spool{})
@@ -262,8 +294,7 @@ func (s *server) imports(ctx context.Context, t table) ([]guess.Remedy, error) {
 	if err != nil {
 		return uploader.AdviseStop(ctx, t, err), err
 	}
-	shared, elsewhere := uploader.AdviseMatches(t, reply)
-	return slices.Concat(shared, elsewhere, uploader.AdviseAlternatives(ctx, t, reply)), nil
+	return uploader.AdviseAlternatives(ctx, t, reply), nil
 }
 
 func hasCommand(r guess.Remedy) bool {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/domain/merge"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // keyBytesMax bounds the series keys of a request, which the server may pass on in a query.
@@ -13,7 +12,7 @@ const keyBytesMax = 256 << 10
 // batcher cuts rows into requests. It holds back the rows of one unit, which the server must see together: a series
 // and timestamp, or a millisecond of a native export.
 type batcher struct {
-	target outbound.ImportTarget
+	use    func(context.Context, []row) error // gets each request
 	limits limits
 
 	unit []row
@@ -23,6 +22,10 @@ type batcher struct {
 	request  []row
 	sources  map[string]uint32 // of the request's series, by key
 	keyBytes int
+}
+
+func newBatcher(l limits, use func(context.Context, []row) error) *batcher {
+	return &batcher{use: use, limits: l, sources: map[string]uint32{}}
 }
 
 func (b *batcher) add(ctx context.Context, r row) (err error) {
@@ -99,7 +102,7 @@ func (b *batcher) fits(r row) bool {
 }
 
 func (b *batcher) send(ctx context.Context) error {
-	err := b.target.Send(ctx, b.request)
+	err := b.use(ctx, b.request)
 	b.request = b.request[:0]
 	b.keyBytes = 0
 	clear(b.sources)

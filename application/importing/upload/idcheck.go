@@ -17,6 +17,8 @@ type idCheck struct {
 
 	twoValues   inbound.Matches
 	inOtherFile inbound.Matches // within a second
+	shared      inbound.Matches // within a second, in one file
+	elsewhere   inbound.Matches // stored, or in another file, at another time
 	movable     inbound.Matches // what Moves would remove
 	wouldDouble bool            // one of them is within a second of a new row
 	doubtful    inbound.Matches // those of them that may be other events than their rows
@@ -69,7 +71,7 @@ func (c *idCheck) add(rows []row) {
 		case isNear(m.input.row, m.stored):
 			c.wouldDouble = true
 		default:
-			note(&c.reply.Elsewhere, m.input.row, m.stored)
+			note(&c.elsewhere, m.input.row, m.stored)
 		}
 	}
 	for _, inputs := range byScope(slots, c.identity.NamedTags) {
@@ -116,12 +118,12 @@ func (c *idCheck) addNeighbors(a, b eventSlot) {
 	}
 	switch {
 	case a.Source == b.Source && isNear(a.row, b.row):
-		note(&c.reply.Shared, a.row, b.row)
+		note(&c.shared, a.row, b.row)
 	case a.Source == b.Source:
 	case isNear(a.row, b.row):
 		note(&c.inOtherFile, a.row, b.row)
 	case c.files[a.Source].Contains(int64(b.At)):
-		note(&c.reply.Elsewhere, a.row, b.row)
+		note(&c.elsewhere, a.row, b.row)
 	}
 }
 

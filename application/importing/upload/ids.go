@@ -130,6 +130,19 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 	}); err != nil {
 		return nil, err
 	}
+	moving, err := u.checkMoves(ctx, all, &check)
+	switch {
+	case err != nil || u.identity.Adds:
+	case check.shared.Count > 0:
+		err = &inbound.DoublingError{Doubling: inbound.SharedID, Matches: check.shared}
+	case check.elsewhere.Count > 0:
+		err = &inbound.DoublingError{Doubling: inbound.OtherTime, Matches: check.elsewhere}
+	}
+	return moving, err
+}
+
+// checkMoves stops at the events that certainly count twice or lose a value, unless they may be moved.
+func (u *upload) checkMoves(ctx context.Context, all *events, check *idCheck) (*events, error) {
 	switch {
 	case check.twoValues.Count > 0:
 		return nil, &inbound.DoublingError{Doubling: inbound.TwoValues, Matches: check.twoValues}
@@ -140,7 +153,7 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 	case check.doubtful.Count > 0:
 		return nil, &inbound.DoublingError{Doubling: inbound.DoubtfulID, Matches: check.doubtful}
 	}
-	switch omits, err := u.omitsEvents(ctx, all, &check); {
+	switch omits, err := u.omitsEvents(ctx, all, check); {
 	case err != nil:
 		return nil, err
 	case omits:

@@ -38,21 +38,26 @@ func outcomeOf(t *testing.T, stored string, in input) string {
 	s.scanned = rowsOf(stored)
 	reply, err := uploader{s, &memorySpool{}, limits{runBytes: 150, requestRows: 3, tiesMax: 9}}.Upload(t.Context(), in)
 	if stop, is := errors.AsType[*inbound.DoublingError](err); is && len(s.requests) == 0 {
-		names := []string{"", "two values", "known ID", "new tag", "doubtful", "other source"}
+		names := []string{"", "two values", "known ID", "new tag", "doubtful", "other source", "shared", "elsewhere"}
+		switch m := stop.Matches; {
+		case stop.Doubling == inbound.Overlap:
+			return fmt.Sprintf("%+v %v for %v", stop.Overlaps, m.Row.Value, m.Other.Value)
+		case stop.Doubling == inbound.OtherZone:
+			return fmt.Sprint("stored with ", stop.StoredOffset)
+		case stop.Doubling >= inbound.SharedID:
+			return fmt.Sprintf("%s %d from line %d", names[stop.Doubling], m.Count, m.Row.Line)
+		}
 		return fmt.Sprint(names[stop.Doubling], stop.Matches.Tags, strings.Join(s.removed, ", "))
 	} else if err != nil {
 		t.Fatal(err)
 	}
 	words := s.removed
-	all := []inbound.Matches{reply.RepeatedInFile, reply.RepeatedAcrossFiles, reply.Shared, reply.Elsewhere}
+	all := []inbound.Matches{reply.RepeatedInFile, reply.RepeatedAcrossFiles}
 	for i, m := range all {
 		if m.Count > 0 {
-			name := []string{"repeated", "overlap", "shared", "elsewhere"}[i]
+			name := []string{"repeated", "overlap"}[i]
 			words = append(words, fmt.Sprintf("%s %d from line %d", name, m.Count, m.Row.Line))
 		}
-	}
-	if reply.Unchecked {
-		words = append(words, "unchecked")
 	}
 	return strings.Join(words, ", ")
 }
@@ -133,16 +138,12 @@ func TestMoveNeedsEvidence(t *testing.T) {
 }
 
 func TestKnownIDsInAPipe(t *testing.T) {
-	for pipe, want := range map[string]string{
-		"a2/0/5/x": "known ID[a]", "a1/0/5/x a1/0/5/y a1/0/5/z a1/0/5/w": "unchecked",
-	} {
-		rows := rowsOf(pipe)
-		for i := range rows {
-			rows[i].Mode = merge.Append
-		}
-		if got := outcomeOf(t, "a1/0/5/x", input{streamed: rows}); got != want {
-			t.Errorf("%s: %q, want %q", pipe, got, want)
-		}
+	rows := rowsOf("a1/0/5/y a1/0/5/z a1/0/5/w a2/0/5/x")
+	for i := range rows {
+		rows[i].Mode = merge.Append
+	}
+	if got, want := outcomeOf(t, "a1/0/5/x", input{read: rows}), "known ID[a]"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -3,8 +3,11 @@ package upload
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
+	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -50,11 +53,41 @@ func extend[K comparable](intervals map[K]metric.Interval, key K, at metric.Time
 func eachStored(
 	ctx context.Context, t outbound.ImportTarget, name metric.Metric, times metric.Interval, visit func(row),
 ) error {
+	return t.Scan(ctx, name, times.First(), times.Last(), asRows(visit))
+}
+
+// asRows returns a visitor of stored values that passes their samples on as rows.
+func asRows(visit func(row)) func(rawdata.Run) {
 	var rows []merge.Row
-	return t.Scan(ctx, name, times.First(), times.Last(), func(run rawdata.Run) {
+	return func(run rawdata.Run) {
 		rows = merge.AppendRows(rows[:0], 0, rawdata.ColumnOf(run.Times, run.Values))
 		for _, r := range rows {
 			visit(row{Identity: r.Identity, Series: run.Series, At: r.At, Value: r.Value, Source: inbound.StoredSource})
 		}
-	})
+	}
+}
+
+// selections returns one for each metric in the dictionary of a part. It covers the rows in few other series.
+func (p *part) selections() (all []guess.Selection) {
+	const keysMax, valueBytesMax = 4, 1000 // They become a URL.
+	byName := map[string]*merge.Footprint{}
+	for _, series := range p.dictionary {
+		name := series.Name().String()
+		byName[name] = cmp.Or(byName[name], &merge.Footprint{})
+		byName[name].Add(series)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		selection := guess.Selection{Metrics: []string{name}, From: p.times.First(), To: p.times.Last()}
+		own := byName[name]
+		keys := slices.DeleteFunc(own.Keys(), func(key string) bool {
+			return own.Values(key) == nil || len(strings.Join(own.Values(key), "")) > valueBytesMax
+		})
+		for _, key := range keys[:min(len(keys), keysMax)] {
+			for _, value := range own.Values(key) {
+				selection.Tags = append(selection.Tags, metric.Tag{Key: key, Value: value})
+			}
+		}
+		all = append(all, selection)
+	}
+	return all
 }

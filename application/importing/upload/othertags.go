@@ -34,7 +34,7 @@ type tagGuard struct {
 func (g *tagGuard) add(ctx context.Context, r row) error {
 	name := r.Series.Name()
 	hasOtherKeys := len(g.identity.NewTags[name])+len(g.identity.DroppedTags[name]) > 0
-	if r.Mode == merge.Append || r.IsPoint || (!r.ID.IsZero() && !g.checksEvents) || !hasOtherKeys {
+	if r.IsPoint || (!r.ID.IsZero() && !g.checksEvents) || !hasOtherKeys {
 		return nil
 	}
 	g.pending.add(r)

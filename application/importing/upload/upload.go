@@ -5,6 +5,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"math"
 
 	"github.com/raftmetrics/raftmetrics/application/importing/advice"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -46,11 +47,12 @@ func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (inboun
 	up := &upload{
 		uploader: u,
 		shared:   &sharedSpool{Spool: u.spool},
-		batcher:  &batcher{target: u.target, limits: u.limits, sources: map[string]uint32{}},
+		batcher:  newBatcher(u.limits, u.target.Send),
 	}
 	p := up.newPart()
 	if err := input.Read(ctx, func(r row) error {
 		if r.BeginsPart && up.shared.size == 0 { // The spool would grow with each part.
+			up.identity = input.Identity(ctx)
 			if err := up.store(ctx, p); err != nil {
 				return err
 			}
@@ -64,8 +66,10 @@ func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (inboun
 	if err := up.store(ctx, p); err != nil {
 		return inbound.UploadReply{}, err
 	}
-	err := up.stream(ctx, input)
-	return up.reply, err
+	if err := input.Stream(ctx, func(r row) error { return up.batcher.add(ctx, r) }); err != nil {
+		return inbound.UploadReply{}, err
+	}
+	return up.reply, up.batcher.flush(ctx)
 }
 
 // upload is one call of Upload.
@@ -85,17 +89,34 @@ type part struct {
 	needsGuard        bool
 	events            int  // rows with IDs
 	meetsPlainSamples bool // the server has samples without IDs in the time range of those
+
+	times metric.Interval // of the rows that are no points, and have a time
+	// The plain rows of an input have one mode, and lie in these files.
+	plainMode           merge.Mode
+	firstFile, lastFile uint32
 }
 
-func (u *upload) newPart() *part { return &part{sorter: newSorter(u.shared, u.limits, bySlot)} }
+func (u *upload) newPart() *part {
+	return &part{sorter: newSorter(u.shared, u.limits, bySlot), times: metric.NoTime, firstFile: math.MaxUint32}
+}
 
 func (p *part) add(r row) error {
 	p.needsGuard = p.needsGuard || (r.IsPoint && r.Source > 0) || isGuarded(r)
 	if !r.ID.IsZero() {
 		p.events++
 	}
+	if !r.IsPoint && r.At != merge.Untimed {
+		p.times = p.times.Hull(metric.Instant(int64(r.At)))
+	}
+	if isPlain(r) {
+		p.firstFile, p.lastFile = min(p.firstFile, r.Source), max(p.lastFile, r.Source)
+		p.plainMode = r.Mode
+	}
 	return p.sorter.add(r)
 }
+
+// isPlain reports whether a row is identified by nothing but its series, time and value.
+func isPlain(r row) bool { return !r.IsPoint && r.ID.IsZero() && r.At != merge.Untimed }
 
 // store checks a part, and then sends it.
 func (u *upload) store(ctx context.Context, p *part) error {
@@ -109,11 +130,19 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	if err := u.checkZones(ctx, p); err != nil {
 		return err
 	}
-	superseded, err := eachWinner(p.sorter, func(r row) error { return u.batcher.add(ctx, r) })
+	if err := u.checkOverlaps(ctx, p); err != nil {
+		return err
+	}
+	files := u.newFileMerger(p, func(r row) error { return u.batcher.add(ctx, r) })
+	superseded, err := eachWinner(p.sorter, files.add)
 	if err != nil {
 		return err
 	}
+	if err := files.flush(); err != nil {
+		return err
+	}
 	u.reply.Superseded += superseded
+	u.reply.Common += files.dropped
 	if err := u.batcher.flush(ctx); err != nil {
 		return err
 	}
@@ -133,56 +162,6 @@ func (u *upload) checkSamples(ctx context.Context, p *part) error {
 		return err
 	}
 	return cmp.Or(tags.finish(ctx), changes.finish(ctx))
-}
-
-// stream sends the rows that are not sorted. If a pipe ends within one request, it is checked like a file.
-func (u *upload) stream(ctx context.Context, input inbound.ImportInput) error {
-	var held []row
-	isLong := false
-	send := func(rows ...row) error {
-		for _, r := range rows {
-			isUnchecked := isLong && r.Mode == merge.Append && !r.ID.IsZero() && !u.identity.IsNew
-			u.reply.Unchecked = u.reply.Unchecked || isUnchecked
-			if err := u.batcher.add(ctx, r); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if err := input.Stream(ctx, func(r row) error {
-		switch {
-		case isLong || r.Mode == merge.Restore:
-			return send(r)
-		case len(held) < u.limits.requestRows:
-			held = append(held, r)
-			return nil
-		}
-		isLong = true
-		return send(append(held, r)...)
-	}); err != nil {
-		return err
-	}
-	if !isLong {
-		if err := u.checkPipe(ctx, held); err != nil {
-			return err
-		}
-		if err := send(held...); err != nil {
-			return err
-		}
-	}
-	return u.batcher.flush(ctx)
-}
-
-// checkPipe checks the IDs of a short pipe.
-func (u *upload) checkPipe(ctx context.Context, rows []row) error {
-	p := u.newPart()
-	for _, r := range rows {
-		if err := p.add(r); err != nil {
-			return err
-		}
-	}
-	_, err := u.checkIDs(ctx, p)
-	return err
 }
 
 // eachWinner visits the rows in order, except the points that a later one supersedes.

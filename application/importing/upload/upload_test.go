@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -76,6 +77,8 @@ func (s *server) Send(_ context.Context, rows []row) error {
 			if mode == merge.Replace || s.values[at] == nil {
 				s.values[at] = []float64{r.Value}
 			}
+		case mode == merge.Append:
+			s.values[at] = append(s.values[at], r.Value)
 		case mode == merge.Replace:
 			s.values[at] = sent[at]
 		case count(s.values[at], r.Value) < max(int(r.Copy), count(sent[at], r.Value)):
@@ -98,6 +101,38 @@ func (s *server) Scan(_ context.Context, _ metric.Metric, from, to metric.Timest
 		}
 	}
 	return nil
+}
+
+func (s *server) ScanFirst(ctx context.Context, of guess.Selection, limit int, visit func(rawdata.Run)) error {
+	name, _ := metric.New(of.Metrics[0])
+	return s.Scan(ctx, name, of.From, of.To, func(run rawdata.Run) {
+		if limit--; limit >= 0 {
+			visit(run)
+		}
+	})
+}
+
+func (s *server) Compare(_ context.Context, rows []merge.InputRow) (present, differing int, _ error) {
+	for len(rows) > 0 {
+		first, added, end := rows[0], 0, 0
+		lacked := slices.DeleteFunc(slices.Clone(s.scanned), func(r merge.InputRow) bool { return !r.IsTied(first) })
+		for ; end < len(rows) && rows[end].IsTied(first); end++ {
+			if i := slices.IndexFunc(
+				lacked,
+				func(r merge.InputRow) bool { return r.Value == rows[end].Value },
+			); i >= 0 {
+				lacked = slices.Delete(lacked, i, i+1)
+				present++
+			} else {
+				added++
+			}
+		}
+		if len(lacked) > 0 && first.Copy == 0 {
+			differing += added
+		}
+		rows = rows[end:]
+	}
+	return present, differing, nil
 }
 
 func (*server) CheckRemoval(context.Context, row) error { return nil }
@@ -137,8 +172,9 @@ func TestAnyLimitsActLikeOneRequest(t *testing.T) {
 		got, want, ctx := newServer(), newServer(), t.Context()
 		_ = errors.Join(got.Send(ctx, before), want.Send(ctx, before), want.Send(ctx, file))
 		got.requests, got.failAt = nil, rapid.IntRange(1, 6).Draw(t, "failure")
+		in := input{read: file, identity: inbound.ImportIdentity{Adds: true}} // The IDs repeat.
 		for _, wantErr := range []error{errLost, nil, nil} {
-			if _, err := (uploader{got, &memorySpool{}, l}).Upload(ctx, input{read: file}); !errors.Is(err, wantErr) {
+			if _, err := (uploader{got, &memorySpool{}, l}).Upload(ctx, in); !errors.Is(err, wantErr) {
 				t.Fatalf("error %v, want %v", err, wantErr)
 			}
 		}
