@@ -207,7 +207,9 @@ func (t *table) survey(c *columns, stats []columnStats, free []int, text func() 
 	if at := columnOf(c.names, "metric_name"); at >= 0 {
 		keys.stringColumns = append(keys.stringColumns, at)
 	}
-	if len(keys.at) == 0 {
+	numeric := slices.DeleteFunc(slices.Clone(free), func(i int) bool { return !stats[i].isNumeric() })
+	needsKeys := len(t.options.Tags) == 0 && (!c.wide || len(numeric) > 1) // The only number is a value.
+	if len(keys.at) == 0 || (len(empty) == 0 && !needsKeys) {
 		return keys, nil
 	}
 	t.first = *c
