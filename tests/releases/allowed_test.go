@@ -24,7 +24,7 @@ const listsDeltas = `body.metrics was ` +
 	`"remote_written","zipped"]`
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
-var allowed = slices.Concat(ratesOfWholeWindows(), textsOfPlans(), []permitted{
+var allowed = slices.Concat(ratesOfWholeWindows(), textsOfPlans(), farFuture(), []permitted{
 	{
 		"301cb36",
 		"GET /aggregate?metric=cpu_usage&agg=p95&approx=1",
@@ -71,6 +71,17 @@ func textsOfPlans() (list []permitted) {
 			"body[1].explain_value",
 			"the text of a plan is for people",
 		})
+	}
+	return list
+}
+
+// farFuture returns the releases that stored a sample of the year 2199 by default.
+func farFuture() (list []permitted) {
+	const releases = "301cb36 03c388b 078e8c6 5060d31 b49fa00 135d3516 cb5d82e3 34d7c841 a1cfe700 e503ac19 de795123 695281ac"
+	for release := range strings.FieldsSeq(releases) {
+		list = append(list,
+			permitted{release, "POST /metrics\n" + `{"metric_name":"forecast"`, "", "FUTURE_MAX is five years"},
+			permitted{release, "GET /metrics/forecast", "", "so that sample is missing"})
 	}
 	return list
 }
