@@ -238,6 +238,9 @@ func TestStoredSamplesReplaceLostEvidence(t *testing.T) {
 	if got := newest[series.Key()]; err != nil || got != 8960*second {
 		t.Errorf("the newest sample is at %v (%v)", got, err)
 	}
+	if newest, err := w.nodes[0].Newest(restrictedTo(t, "other"), []metric.Series{series}, metric.AllTime); len(newest) > 0 {
+		t.Errorf("another token finds %v (%v)", newest, err)
+	}
 }
 
 // takeTurns has two databases write a series through the first node, beside one of their own. It returns the keys of

@@ -24,8 +24,15 @@ func (s *Service) Newest(
 	ctx context.Context, series []metric.Series, within metric.Interval,
 ) (map[string]metric.Timestamp, error) {
 	newest := map[string]metric.Timestamp{}
+	writable := inbound.PermissionOf(ctx).Writes
+	var permitted []metric.Series
+	for _, one := range series {
+		if writable.Has(one) {
+			permitted = append(permitted, one)
+		}
+	}
 	selector := rawdata.Selector{Range: calendar.Between(within.First(), within.Last()), Newest: true}
-	err := s.read(ctx, series, selector, func(found *rawdata.Series) {
+	err := s.read(ctx, permitted, selector, func(found *rawdata.Series) {
 		newest[found.Series.Key()] = metric.Timestamp(found.Summary().Last).MillisecondStart()
 	})
 	return newest, err

@@ -34,7 +34,7 @@ type Senders interface {
 	// observations of its listed metrics.
 	TagDatabase(ctx context.Context, database string, observations []metric.Observation) error
 	// Newest returns the time of the newest sample that each series has in an interval, by its key. Series without one
-	// are omitted. The result is for deciding what to write, and must not reach the caller.
+	// are omitted, as are those that the caller may not write. The result is only for deciding what to write.
 	Newest(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]metric.Timestamp, error)
 }
 
