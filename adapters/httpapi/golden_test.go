@@ -387,6 +387,7 @@ func TestHeadMatchesGet(t *testing.T) {
 	rg.cluster.EXPECT().Retention(gomock.Any()).AnyTimes().Return(metric.RetentionPolicy{}, nil)
 	rg.cluster.EXPECT().Backlog(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.RetentionBacklog{}, nil)
 	rg.running.EXPECT().Queries(gomock.Any()).AnyTimes().Return(inbound.QueryOverview{})
+	rg.separations.EXPECT().Separations(gomock.Any()).AnyTimes()
 	rg.dashboards["a"] = inbound.Dashboard{Name: "a"}
 	server := httptest.NewServer(rg)
 	defer server.Close()

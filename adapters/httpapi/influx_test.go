@@ -159,9 +159,9 @@ func TestInfluxWritesArePartial(t *testing.T) {
 		}
 	}
 	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusBadRequest,
-		`"error":"partial write: series_not_allowed dropped=1; not yours"`)
+		`"error":"partial write: series_not_allowed dropped=1; not yours; unable to parse or store, do not retry"`)
 	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusBadRequest, fmt.Sprintf(counts, 1, 1))
-	f("theirs value=1 1722513600\ntheirs value=1 1722513601", http.StatusForbidden, fmt.Sprintf(counts, 0, 2))
+	f("theirs value=1 1722513600\ntheirs value=1 1722513601", http.StatusBadRequest, fmt.Sprintf(counts, 0, 2))
 	f("ours value=1 1722513600\ntheirs value=1 1722513600", http.StatusForbidden, `"error":"not yours"`,
 		admission.HeaderIdempotencyKey, "k")
 	f = func(body string, status int, want string, headers ...string) {

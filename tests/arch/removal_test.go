@@ -53,7 +53,7 @@ var (
 	removingCall = regexp.MustCompile(`^[\w.()]*\.((Delete|Remove\w*|Destroy|Quarantine)\((ctx,|context\.)|` +
 		`(Retire|Discard)\(\)|\w*Quarantined?\(\w)|^[\w.]*\b(f|file|fs|FS|root)\.(Truncate|Remove)\(`)
 	// passesRequest matches the calls that pass on a request of a client.
-	passesRequest = regexp.MustCompile(`\.(Delete\(ctx, (req|d)\)|Remove(Node|File|Group|Dashboard)\()`)
+	passesRequest = regexp.MustCompile(`\.(Delete\(ctx, (req|d)\)|Remove(Node|File|Group|Dashboard|Separation)\()`)
 )
 
 // TestEveryRemovalIsListed fails when code removes something in a place that the document does not name as
