@@ -5,10 +5,13 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net/http"
+	"io"
+	"net"
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -66,14 +69,15 @@ type collector struct {
 	address string
 }
 
-// spawnCollector changes only the two addresses of the shipped file.
-func spawnCollector(t *testing.T, to *node.Process, environment string) collector {
+// spawnCollector changes only the two addresses of the shipped file, and what edits has as pairs of old and new text.
+func spawnCollector(t *testing.T, to *node.Process, environment string, edits ...string) collector {
 	t.Helper()
 	shipped, err := os.ReadFile("../../deploy/otel-collector.yml")
 	must(t, err)
 	address, err := fleet.FreeAddress(t.Context(), fleet.Loopback)
 	must(t, err)
-	text := strings.NewReplacer("localhost:4318", address, "http://localhost:8080", to.URL).Replace(string(shipped))
+	edits = append(edits, "localhost:4318", address, "http://localhost:8080", to.URL)
+	text := strings.NewReplacer(edits...).Replace(string(shipped))
 	file := filepath.Join(t.TempDir(), "otel-collector.yml")
 	must(t, os.WriteFile(file, []byte(text), 0o600))
 	p, err := node.Spawn(t.Context(), *collectorFlag, []string{environment}, "--config", file)
@@ -92,8 +96,10 @@ func (c collector) startProgram(t *testing.T, service, attributes, temporality s
 	t.Setenv("OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", temporality)
 	exporter, err := otlpmetrichttp.New(t.Context())
 	must(t, err)
+	described, err := resource.New(t.Context(), resource.WithFromEnv(), resource.WithTelemetrySDK())
+	must(t, err)
 	reader := metric.NewManualReader(metric.WithTemporalitySelector(exporter.Temporality))
-	provider := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(resource.Environment()))
+	provider := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(described))
 	counter, err := provider.Meter("test").Int64Counter("orders")
 	must(t, err)
 	return func(orders int64) {
@@ -156,25 +162,65 @@ func TestTwoHostsThroughARestart(t *testing.T) {
 	}
 }
 
-func TestProgramsWithoutAnIDAreNamed(t *testing.T) {
+func TestProcessesOfOneHostAreSeparated(t *testing.T) {
 	p := startNode(t, t.TempDir())
 	c := p.NewClient(1)
 	defer c.Close()
 	a := spawnCollector(t, p, "HOSTNAME=a")
 	first := a.startProgram(t, "shop", "", "cumulative")
 	second := a.startProgram(t, "shop", "", "cumulative")
-	const named = `share the series of {job=\"shop\", instance=\"a\"}`
-	must(t, fleet.Await(t.Context(), patience, func(ctx context.Context) error {
+	const separated = `orders_total{job="shop",instance="a",otel_start!=""}`
+	orders := 0
+	must(t, fleet.Await(t.Context(), patience, func(ctx context.Context) error { // until they are five seconds old
 		first(10)
 		second(30)
-		health, err := c.Do(ctx, http.MethodGet, "/health", "")
-		if err == nil && !strings.Contains(health.Body, named) {
-			err = fmt.Errorf("/health is %s", health.Body)
+		orders += 40
+		found, err := c.PromQL(ctx, separated, time.Now())
+		if err == nil && len(found) != 2 {
+			err = fmt.Errorf("the series are %v, want two", found)
 		}
 		return err
 	}))
-	awaitLog(t, a.Process, named)
-	awaitLog(t, p, named)
+	awaitValue(t, c, "sum("+separated+")", strconv.Itoa(orders))
+	awaitValue(t, c, `count(count by (instance) (system_cpu_time_seconds_total{instance="a",otel_start=""}))`, "1")
+	awaitLog(t, p, `job \"shop\" of instance \"a\", whose samples from`)
+}
+
+// TestStatsD adds the manual's receiver to the shipped file, also without its option.
+func TestStatsD(t *testing.T) {
+	page, err := os.ReadFile("../../docs/api/senders.md")
+	must(t, err)
+	receiver := regexp.MustCompile("(?s)  statsd:\n[^`]*").FindString(string(page))
+	for name, edit := range map[string]string{"as documented": "ignore_host: true", "with defaults": "#"} {
+		t.Run(name, func(t *testing.T) {
+			p := startNode(t, t.TempDir())
+			c := p.NewClient(1)
+			defer c.Close()
+			address, err := fleet.FreeAddress(t.Context(), fleet.Loopback)
+			must(t, err)
+			text := strings.NewReplacer("localhost:8125", address, "ignore_host: true", edit).Replace(receiver)
+			a := spawnCollector(t, p, "HOSTNAME=a", "[otlp, ", "[statsd, otlp, ",
+				"receivers:\n", "receivers:\n"+text+"    aggregation_interval: 2s\n")
+			awaitLog(t, a.Process, "Everything is ready")
+			for range 8 {
+				worker, err := (&net.Dialer{}).DialContext(t.Context(), "udp", address)
+				must(t, err)
+				t.Cleanup(func() { must(t, worker.Close()) })
+				_, err = io.WriteString(worker, strings.Repeat("signups:1|c\n", 5)+strings.Repeat("query:10|ms\n", 20))
+				must(t, err)
+			}
+			for name, want := range map[string]float64{"signups": 40, "query": 1600} {
+				must(t, fleet.Await(t.Context(), patience, func(ctx context.Context) error {
+					var got node.Aggregate
+					err := c.Get(ctx, "/aggregate", &got, "metric", name, "agg", "sum")
+					if err == nil && *got.Aggregations["sum"] != want {
+						err = fmt.Errorf("the sum of %s is %v, want %v", name, *got.Aggregations["sum"], want)
+					}
+					return err
+				}))
+			}
+		})
+	}
 }
 
 func TestCollectorDoesNotStartWithoutAHostName(t *testing.T) {

@@ -1,5 +1,5 @@
-// Command otelcol is an OpenTelemetry Collector with only the components of deploy/otel-collector.yml. It is a module of
-// its own, so that its dependencies stay out of the product's.
+// Command otelcol is an OpenTelemetry Collector with only the components of deploy/otel-collector.yml and the receiver
+// for StatsD. It is a module of its own, so that its dependencies stay out of the product's.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	"github.com/open-telemetry/opentelemetry-collector-contrib/processor/resourceprocessor"
 	"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/hostmetricsreceiver"
+	"github.com/open-telemetry/opentelemetry-collector-contrib/receiver/statsdreceiver"
 	"go.opentelemetry.io/collector/component"
 	"go.opentelemetry.io/collector/confmap"
 	"go.opentelemetry.io/collector/confmap/provider/envprovider"
@@ -31,7 +32,9 @@ func main() {
 }
 
 func factories() (otelcol.Factories, error) {
-	receivers, receiversErr := otelcol.MakeFactoryMap(otlpreceiver.NewFactory(), hostmetricsreceiver.NewFactory())
+	receivers, receiversErr := otelcol.MakeFactoryMap(
+		otlpreceiver.NewFactory(), hostmetricsreceiver.NewFactory(), statsdreceiver.NewFactory(),
+	)
 	processors, processorsErr := otelcol.MakeFactoryMap(resourceprocessor.NewFactory())
 	exporters, exportersErr := otelcol.MakeFactoryMap(otlphttpexporter.NewFactory())
 	// The standard telemetry would serve the Collector's own metrics on a fixed port.
