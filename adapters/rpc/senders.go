@@ -17,8 +17,8 @@ func (s *Server) ObserveSenders(
 	for i, p := range req.GetProbes() {
 		probes[i] = sender.Probe{
 			Series: p.GetSeries(), Attributes: p.GetAttributes(), StartNanos: p.GetStartNanos(),
-			At: metric.Timestamp(p.GetAt()), Total: p.GetTotal(), Applied: sender.Separation(p.GetApplied()),
-			HasID: p.GetHasId(), IsProcess: p.GetIsProcess(),
+			At: metric.Timestamp(p.GetAt()), Value: p.GetValue(), Applied: sender.Separation(p.GetApplied()),
+			HasID: p.GetHasId(), IsProcess: p.GetIsProcess(), IsCounter: p.GetIsCounter(),
 		}
 	}
 	verdicts, err := s.local.ObserveSenders(ctx, probes)
@@ -39,8 +39,8 @@ func (c *Client) ObserveSenders(ctx context.Context, probes []sender.Probe) ([]s
 	req := &workerpb.ObserveSendersRequest{Probes: make([]*workerpb.SenderProbe, len(probes))}
 	for i, p := range probes {
 		req.Probes[i] = &workerpb.SenderProbe{
-			Series: p.Series, Attributes: p.Attributes, StartNanos: p.StartNanos, At: int64(p.At), Total: p.Total,
-			Applied: uint32(p.Applied), HasId: p.HasID, IsProcess: p.IsProcess,
+			Series: p.Series, Attributes: p.Attributes, StartNanos: p.StartNanos, At: int64(p.At), Value: p.Value,
+			Applied: uint32(p.Applied), HasId: p.HasID, IsProcess: p.IsProcess, IsCounter: p.IsCounter,
 		}
 	}
 	response, _, err := call(ctx, c, c.rpc.ObserveSenders, req)

@@ -50,10 +50,11 @@ func (s *Service) observeDatabase(
 		s.databases.removals = list.Removals()
 		s.databases.Databases = sender.Databases{}
 	}
-	number, isOnly := s.databases.Begin(database, now)
+	number, isOnly := s.databases.Begin(database)
 	if isOnly {
 		return nil
 	}
+	s.databases.HasPeers = len(s.config.Members.NodeIDs()) > 1
 	writable := inbound.PermissionOf(ctx).Writes
 	hasEntries := list.HasDatabase(database)
 	for i := range observations {

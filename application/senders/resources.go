@@ -2,7 +2,6 @@ package senders
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -131,7 +130,7 @@ func (s *Service) compareWithStored(
 	within := metric.NoTime
 	for k, i := range indexes {
 		p := &probes[i]
-		isCounterOfProcess := p.IsProcess && p.StartNanos != 0 && !math.IsNaN(p.Total) && !p.IsBrief()
+		isCounterOfProcess := p.IsProcess && p.StartNanos != 0 && p.IsCounter && !p.IsBrief()
 		isRecent := now.Sub(p.At.Time()).Abs() < lateMax
 		if isCounterOfProcess && isRecent && !verdicts[k].IsKnown && !p.HasID && p.Applied < sender.ByStartTime {
 			unknown = append(unknown, k)

@@ -120,7 +120,8 @@ func (w *world) probe(job string, start, at int64, total float64) []inbound.Send
 		Series:     series.KeyHash(),
 		StartNanos: start * 1e9,
 		At:         metric.Timestamp(at) * second,
-		Total:      total,
+		Value:      total,
+		IsCounter:  true,
 		IsProcess:  true,
 	}}}
 }
@@ -234,12 +235,11 @@ func TestStoredSamplesReplaceLostEvidence(t *testing.T) {
 	w.must(err)
 	w.expectListed("shop")
 
-	newest, err := w.nodes[0].Newest(t.Context(), []metric.Series{series}, metric.AllTime)
-	if got := newest[series.Key()]; err != nil || got != 8960*second {
-		t.Errorf("the newest sample is at %v (%v)", got, err)
-	}
-	if newest, err := w.nodes[0].Newest(restrictedTo(t, "other"), []metric.Series{series}, metric.AllTime); len(newest) > 0 {
-		t.Errorf("another token finds %v (%v)", newest, err)
+	for job, want := range map[string]bool{"shop": true, "other": false} {
+		have, err := w.nodes[0].HaveSamples(restrictedTo(t, job), []metric.Series{series}, metric.AllTime)
+		if err != nil || have[series.Key()] != want {
+			t.Errorf("the token of %s finds %v (%v), want %v", job, have, err, want)
+		}
 	}
 }
 
@@ -248,7 +248,7 @@ func TestStoredSamplesReplaceLostEvidence(t *testing.T) {
 func (w *world) takeTurns(ctx context.Context, key string) (keys []string) {
 	for i := range 6 {
 		database := []string{"prod", "staging"}[i%2]
-		shared, errShared := metric.NewObservationAt(w.series(key), metric.Timestamp(i), float64(i))
+		shared, errShared := metric.NewObservationAt(w.series(key), metric.Timestamp(i/2), float64(i))
 		own, errOwn := metric.NewObservation(w.series(fmt.Sprintf("cpu{host=%q}", database)), float64(i))
 		batch := []metric.Observation{shared, own}
 		w.must(errors.Join(errShared, errOwn, w.nodes[0].TagDatabase(ctx, database, batch)))

@@ -19,11 +19,11 @@ type sample struct {
 	value float64
 }
 
-// Newest implements inbound.Senders.
-func (s *Service) Newest(
+// HaveSamples implements inbound.Senders.
+func (s *Service) HaveSamples(
 	ctx context.Context, series []metric.Series, within metric.Interval,
-) (map[string]metric.Timestamp, error) {
-	newest := map[string]metric.Timestamp{}
+) (map[string]bool, error) {
+	have := map[string]bool{}
 	writable := inbound.PermissionOf(ctx).Writes
 	var permitted []metric.Series
 	for _, one := range series {
@@ -32,10 +32,8 @@ func (s *Service) Newest(
 		}
 	}
 	selector := rawdata.Selector{Range: calendar.Between(within.First(), within.Last()), Newest: true}
-	err := s.read(ctx, permitted, selector, func(found *rawdata.Series) {
-		newest[found.Series.Key()] = metric.Timestamp(found.Summary().Last).MillisecondStart()
-	})
-	return newest, err
+	err := s.read(ctx, permitted, selector, func(found *rawdata.Series) { have[found.Series.Key()] = true })
+	return have, err
 }
 
 // values returns the finite samples of series, by their keys.

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// databasesMax and contestedMax bound what Databases remembers, to about 20 MiB with its slots.
+	// databasesMax and contestedMax bound what Databases remembers, to about 30 MiB with its slots.
 	databasesMax = 10_000
 	contestedMax = 200_000
 	slotCount    = 1 << 21
@@ -18,6 +18,9 @@ const (
 	// turnsMin is how often a series must change its database. A renaming changes it once, and a batch that a mirror
 	// has lost twice.
 	turnsMin = 3
+	// turnsOfCountersMin is how often two counters must do so if other nodes may get some of their writes. The chance
+	// that a mirrored gauge looks like them for so long is below 1e-12.
+	turnsOfCountersMin = 16
 	// turnIdleMax is the time without a turn after which earlier ones no longer count.
 	turnIdleMax = 48 * time.Hour
 )
@@ -26,16 +29,15 @@ const (
 // succeeds another is no collision, and neither are equal points under two names. The zero value is ready. It is not
 // safe for concurrent use.
 type Databases struct {
-	numbers map[string]uint16 // positions in known
-	known   []database        // in the order of their first writes, from 1 on
+	// HasPeers says that other nodes take writes too. A mirror then seems to take turns, whenever the two copies of a
+	// point reach different nodes.
+	HasPeers bool
+
+	numbers map[string]uint16 // positions in names
+	names   []string          // in the order of their first writes, from 1 on
 	// slots has, by the hash of a series, the number of the only database that has written it. Most series end here.
 	slots     []uint16
 	contested map[uint32]turn // by the hash of a series in a mixed slot
-}
-
-type database struct {
-	name  string
-	since metric.Timestamp
 }
 
 // turn is the database that writes a series at present, with a point that a mirror would repeat.
@@ -43,26 +45,60 @@ type turn struct {
 	keyHash uint64 // tells series with equal hashes apart
 	at      metric.Timestamp
 	value   float64
-	began   metric.Timestamp
+	began   metric.Timestamp // this turn
+	since   metric.Timestamp // the first of the turns
+	// valueBefore is the last value of the database before. turnsOfCounters counts the turns in which both databases
+	// kept to levels of their own, as two counters do.
+	valueBefore float64
 
 	database, before, first uint16
-	turns                   uint8
+	turns, turnsOfCounters  uint8
 	isAwaited               bool // another database has older points, and will reach this one
+	hasConflict             bool // two databases had different values for one timestamp
+}
+
+// take makes a sample of another database, with another value, begin the next turn. last is the turn that it ends.
+func (t *turn) take(last turn) {
+	if t.at-last.began > micros(turnIdleMax) {
+		t.turns = 0
+	}
+	switch t.turns {
+	case 0:
+		t.since = last.at
+		t.turnsOfCounters = 0
+		t.hasConflict = false
+	case 1: // The round that made the series contested was not observed.
+		t.since -= t.at - t.since
+	}
+	// The higher counter rises, and the lower one neither falls nor reaches it.
+	isHigher := t.value > last.valueBefore && last.valueBefore > last.value
+	isLower := last.value > t.value && t.value >= last.valueBefore
+	t.turnsOfCounters = min(t.turnsOfCounters+1, turnsOfCountersMin)
+	if t.database != last.before || (!isHigher && !isLower) {
+		t.turnsOfCounters = 0
+	}
+	t.turns = min(t.turns+1, turnsMin)
+	t.hasConflict = t.hasConflict || t.at == last.at
+	t.began = t.at
+	t.before = last.database
+	t.valueBefore = last.value
 }
 
 // Begin notes a write to a database, and returns its number. The samples need to be observed only if it is not the
 // only one.
-func (d *Databases) Begin(name string, now metric.Timestamp) (number uint16, isOnly bool) {
-	if d.numbers == nil || len(d.known) > databasesMax || len(d.contested) >= contestedMax {
-		*d = Databases{numbers: map[string]uint16{}, known: make([]database, 1), contested: map[uint32]turn{}}
+func (d *Databases) Begin(name string) (number uint16, isOnly bool) {
+	if d.numbers == nil || len(d.names) > databasesMax || len(d.contested) >= contestedMax {
+		*d = Databases{
+			HasPeers: d.HasPeers, numbers: map[string]uint16{}, names: make([]string, 1), contested: map[uint32]turn{},
+		}
 	}
 	name = truncate(name)
 	number, found := d.numbers[name]
 	if !found {
 		name = strings.Clone(name)
-		number = uint16(len(d.known))
+		number = uint16(len(d.names))
 		d.numbers[name] = number
-		d.known = append(d.known, database{name: name, since: now})
+		d.names = append(d.names, name)
 	}
 	isOnly = len(d.numbers) == 1
 	if !isOnly && d.slots == nil {
@@ -104,24 +140,13 @@ func (d *Databases) Observe(number uint16, hash uint32, s metric.Sample) (_ Entr
 	case next.value == last.value:
 		next.turns = 0
 	default:
-		if next.at-last.began > micros(turnIdleMax) {
-			next.turns = 0
-		}
-		next.turns = min(next.turns+1, turnsMin)
-		next.began = next.at
-		next.before = last.database
-		if next.turns == turnsMin && (number == last.before || number == last.first) {
-			return d.entryOfLater(number, last.database, s), true
+		next.take(last)
+		hasReturned := next.turns == turnsMin && (number == last.before || number == last.first)
+		if hasReturned && (!d.HasPeers || next.hasConflict || next.turnsOfCounters == turnsOfCountersMin) {
+			key := DatabaseKey(d.names[max(number, last.database)], s.Series().Name().String())
+			return Entry{Key: key, By: ByAttributes, MixedFrom: next.since, MixedTo: next.at}, true
 		}
 	}
 	d.contested[hash] = next
 	return Entry{}, false
-}
-
-func (d *Databases) entryOfLater(a, b uint16, s metric.Sample) Entry {
-	later := d.known[max(a, b)]
-	return Entry{
-		Key: DatabaseKey(later.name, s.Series().Name().String()), By: ByAttributes,
-		MixedFrom: min(later.since, s.Timestamp()), MixedTo: s.Timestamp(),
-	}
 }

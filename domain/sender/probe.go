@@ -18,8 +18,9 @@ type Probe struct {
 	// StartNanos is when the sender began to count, or 0 if the point does not say, as a gauge never does.
 	StartNanos int64
 	At         metric.Timestamp
-	// Total is the value of a counter, or NaN for anything that may fall.
-	Total float64
+	// Value is the number or the count of the point, or NaN. IsCounter says that it never falls.
+	Value     float64
+	IsCounter bool
 	// Applied is the separation that the labels of the series have already.
 	Applied Separation
 	// HasID says that the resource has a service.instance.id.
@@ -60,7 +61,7 @@ func (v Verdict) Join(other Verdict) Verdict {
 func (p Probe) Resumes(stored []float64) bool {
 	for i := 1; i < len(stored); i++ {
 		last := stored[len(stored)-1]
-		if stored[i] < stored[i-1] && last < stored[i-1] && p.Total >= stored[i-1] {
+		if stored[i] < stored[i-1] && last < stored[i-1] && p.Value >= stored[i-1] {
 			return true
 		}
 	}

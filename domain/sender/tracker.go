@@ -2,6 +2,7 @@ package sender
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 	startJitterMax = 2 * time.Second
 	// simultaneousMax is less than the time in which a sender is replaced by another one.
 	simultaneousMax = time.Second
+	// jumpFactor is more than a counter that has run for handoverMax grows between two exports.
+	jumpFactor = 2
 )
 
 // Tracker finds senders that write one series side by side. One that succeeds another, as after a restart, is no
@@ -38,14 +41,14 @@ type writer struct {
 	attributes  uint64
 	startNanos  int64
 	first, last metric.Timestamp // of its data points
-	total       float64          // at last
+	value       float64          // at last
 }
 
 // Observe compares a probe with the earlier ones of its series. It notes the probe unless the verdict needs a
 // separation, so a retry gets that verdict again.
 func (t *Tracker) Observe(p Probe) Verdict {
 	writers := slices.DeleteFunc(t.take(p.Series), func(w writer) bool { return w.isIdleAt(p.At) })
-	arriving := writer{attributes: p.Attributes, startNanos: p.StartNanos, first: p.At, last: p.At, total: p.Total}
+	arriving := writer{attributes: p.Attributes, startNanos: p.StartNanos, first: p.At, last: p.At, value: p.Value}
 	own := slices.IndexFunc(writers, arriving.isSameSender)
 	verdict := Verdict{IsKnown: len(writers) > 0}
 	for i, other := range writers {
@@ -90,17 +93,25 @@ func compare(p Probe, arriving writer, writers []writer, own int, other writer) 
 	if own >= 0 {
 		before = writers[own]
 	}
-	fell := arriving.contradicts(other) || before.contradicts(other)
-	overlaps := before.takesTurns(p.At, other, own < 0)
-	if own < 0 && !p.HasID && !p.IsBrief() {
-		overlaps = overlaps || arriving.isSimultaneous(other) || arriving.hasRunBeside(other, fell)
-	}
-	if !overlaps {
+	isStranger := own < 0 && !p.HasID && !p.IsBrief()
+	fell := p.IsCounter && (arriving.contradicts(other) || before.contradicts(other))
+	isSimultaneous := isStranger && arriving.isSimultaneous(other)
+	hasRunBeside := isStranger && arriving.hasRunBeside(other, fell)
+	if !isSimultaneous && !hasRunBeside && !before.takesTurns(p.At, other, own < 0) {
 		return Verdict{}
 	}
 	verdict := Verdict{IsShared: true, SharedFrom: min(p.At, max(before.since(), other.since()))}
 	differs := other.attributes != p.Attributes
-	if !p.IsProcess && !fell && (p.HasID || !differs) { // Two Collectors may report the same counter.
+
+	// Two senders may report the same quantity, which must not count twice.
+	var isOtherQuantity bool
+	if p.IsCounter {
+		hasJumped := hasRunBeside && max(p.Value, other.value) > jumpFactor*min(p.Value, other.value)
+		isOtherQuantity = p.IsProcess || fell || hasJumped
+	} else {
+		isOtherQuantity = math.Abs(p.Value-other.value) > 0 && (p.IsProcess || (differs && !p.HasID))
+	}
+	if !isSimultaneous && !isOtherQuantity {
 		return verdict
 	}
 	switch {
@@ -130,13 +141,13 @@ func (w *writer) add(p Probe) {
 	w.first = min(w.first, p.At)
 	if p.At >= w.last {
 		w.last = p.At
-		w.total = p.Total
+		w.value = p.Value
 	}
 }
 
 // contradicts reports whether a counter would fall between the last points of two writers.
 func (w writer) contradicts(other writer) bool {
-	return (w.last < other.last && w.total > other.total) || (w.last > other.last && w.total < other.total)
+	return (w.last < other.last && w.value > other.value) || (w.last > other.last && w.value < other.value)
 }
 
 // takesTurns reports whether a point extends the writer's time into that of another one.

@@ -2,7 +2,6 @@ package sender_test
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 
@@ -13,7 +12,7 @@ import (
 const second = metric.Timestamp(1_000_000)
 
 // observe passes exports to a new tracker, and returns the verdicts of those that share the series. An export such as
-// a10@60=5 has a letter for its attributes, its start (0 for a gauge) and its time in seconds, and its total.
+// a10@60=5 has a letter for its attributes, its start (0 for a gauge) and its time in seconds, and its value.
 func observe(t *testing.T, kind sender.Probe, exports string) string {
 	t.Helper()
 	var tracker sender.Tracker
@@ -22,12 +21,10 @@ func observe(t *testing.T, kind sender.Probe, exports string) string {
 		var attributes rune
 		var start, at int64
 		p := kind
-		if _, err := fmt.Sscanf(export, "%c%d@%d=%g", &attributes, &start, &at, &p.Total); err != nil {
+		if _, err := fmt.Sscanf(export, "%c%d@%d=%g", &attributes, &start, &at, &p.Value); err != nil {
 			t.Fatalf("%s: %v", export, err)
 		}
-		if start == 0 {
-			p.Total = math.NaN()
-		}
+		p.IsCounter = start != 0
 		p.Attributes, p.StartNanos, p.At = uint64(attributes), start*1e9, metric.Timestamp(at)*second
 		if v := tracker.Observe(p); v.IsShared {
 			found = append(found, export+[]string{":shared", ":attributes", ":start"}[v.Needs])
@@ -58,8 +55,8 @@ func TestSendersThatNeverCollideAreLeftAlone(t *testing.T) {
 	f("a Collector that reads the time of the boot again", collector, "a11@9000=900 b10@9060=960 b10@9120=990")
 	f("an observed counter that falls", process, "a1@9000=900 a1@9060=3 a1@9120=1000")
 	f("a standby with the same ID", processWithID, "a1@9000=900 a100@9060=5 a100@9120=9")
-	f("gauges of a host that is renamed", collector, "a0@60=1 b0@120=1 a0@90=1 b0@180=1")
-	f("gauges of blue and green", collector, "a0@60=1 b0@120=1 b0@700=1 a0@760=1")
+	f("gauges of a host that is renamed", collector, "a0@60=1 b0@120=2 a0@90=3 b0@180=4")
+	f("gauges of blue and green", collector, "a0@60=1 b0@120=2 b0@700=3 a0@760=4")
 }
 
 func TestSharedSeriesAreFound(t *testing.T) {
@@ -79,7 +76,11 @@ func TestSharedSeriesAreFound(t *testing.T) {
 	f("before its first", process, "a1@120=12 a50@110=6 a1@60=6", "a1@60=6:start")
 	f("workers behind a Collector", processWithID, "a1@60=6 a2@70=7 a1@120=12", "a1@120=12:start")
 	f("containers", collector, "a1@9000=5 b1@9000=9", "b1@9000=9:attributes")
-	f("their gauges", collector, "a0@60=1 b0@70=1 a0@120=1", "a0@120=1:attributes")
+	f("their gauges", collector, "a0@60=1 b0@70=2 a0@120=1", "a0@120=1:attributes")
+	f("hosts, the lower first", collector, "a10@9000=500 b900@9017=9000", "b900@9017=9000:attributes")
+	f("replicas that report one queue", process, "a0@60=40 b0@70=40 a0@120=40", "a0@120=40:shared")
+	f("two Collectors with one database", collector, "a10@9000=500 b900@9017=517 a10@9060=560",
+		"b900@9017=517:shared a10@9060=560:shared")
 	f("still equal labels", sender.Probe{IsProcess: true, Applied: sender.ByAttributes}, "a1@60=6 b2@70=7 a1@120=12",
 		"a1@120=12:start")
 	f("two Collectors with one target", scrapedTarget, "a1@60=6 b2@70=7 a1@120=12 a1@180=18", "a1@120=12:shared")
@@ -108,7 +109,7 @@ func TestTrackerForgetsOnlyIdleSeries(t *testing.T) {
 func TestResumes(t *testing.T) {
 	f := func(total float64, want bool, stored ...float64) {
 		t.Helper()
-		if got := (sender.Probe{Total: total}).Resumes(stored); got != want {
+		if got := (sender.Probe{Value: total}).Resumes(stored); got != want {
 			t.Errorf("%v after %v: %v, want %v", total, stored, got, want)
 		}
 	}

@@ -33,9 +33,9 @@ type Senders interface {
 	// TagDatabase does the same for a write to a database of line protocol, and adds the database's tag to the
 	// observations of its listed metrics.
 	TagDatabase(ctx context.Context, database string, observations []metric.Observation) error
-	// Newest returns the time of the newest sample that each series has in an interval, by its key. Series without one
-	// are omitted, as are those that the caller may not write. The result is only for deciding what to write.
-	Newest(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]metric.Timestamp, error)
+	// HaveSamples returns the keys of the series that have a sample in an interval, among those that the caller may
+	// write. The result is only for deciding what to write.
+	HaveSamples(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]bool, error)
 }
 
 // Separations is the administration of the senders that Senders has separated.

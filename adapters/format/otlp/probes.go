@@ -3,8 +3,8 @@ package otlp
 import (
 	"context"
 	"fmt"
-	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -55,10 +55,8 @@ func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 	probe.Series = seriesHash(name, d.labels)
 	probe.StartNanos = int64(arrived.start)
 	probe.At = metric.Timestamp(arrived.at) * metric.Millisecond
-	probe.Total = math.NaN()
-	if d.isCounter {
-		probe.Total = valueOrStale(p, totalOf(p))
-	}
+	probe.Value = valueOrStale(p, totalOf(p))
+	probe.IsCounter = d.isCounter
 	*lowest = candidate{SenderProbe: inbound.SenderProbe{Probe: probe, Key: d.sender.key}, name: name, rank: rank}
 	d.probes.awaiting = lowest
 }
@@ -79,10 +77,12 @@ func (p *probes) noteSeries(name string, series metric.Series) {
 	}
 }
 
-// endSender selects the probes of the current sender.
+// endSender selects the probes of the current sender. For a Collector those are only its counters, if it has some: its
+// gauges differ from those of another one also if both read the same target.
 func (p *probes) endSender() {
+	hasCounter := slices.ContainsFunc(p.lowest[:], func(c candidate) bool { return c.IsCounter })
 	for i := range p.lowest {
-		if c := &p.lowest[i]; !c.Series.IsZero() {
+		if c := &p.lowest[i]; !c.Series.IsZero() && (c.IsCounter || c.IsProcess || !hasCounter) {
 			p.selected = append(p.selected, c.SenderProbe)
 		}
 	}

@@ -23,7 +23,7 @@ type site struct {
 	*fixture
 	tracker sender.Tracker
 	list    sender.List
-	newest  map[string]metric.Timestamp
+	stored  map[string]bool
 	failure error // of the comparison
 }
 
@@ -35,9 +35,9 @@ func newSite(t *testing.T) *site {
 		return s.list.Find(k)
 	})
 	senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(s.compare)
-	senders.EXPECT().Newest(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(context.Context, []metric.Series, metric.Interval) (map[string]metric.Timestamp, error) {
-			return s.newest, nil
+	senders.EXPECT().HaveSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+		func(context.Context, []metric.Series, metric.Interval) (map[string]bool, error) {
+			return s.stored, nil
 		})
 	s.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true, Senders: senders})
 	return s
@@ -170,10 +170,12 @@ func TestNewHistogramsBeginWithZero(t *testing.T) {
 		resourceOf(sdk, histogramOf(10, 7140, 900)), young) // with the last export of its predecessor
 
 	s := newSite(t)
-	s.newest = map[string]metric.Timestamp{bucket: 7140_000_000}
+	s.stored = map[string]bool{bucket: true}
 	s.expect(t, plain, young)
-	s.newest[bucket] = 7130_000_000 // of the first attempt
-	s.expect(t, plain+zeros, young)
+
+	// A relay's first point has its own time as its start.
+	relayed := strings.Replace(young, `"dataPoints":[`, `"dataPoints":[{`+timesOf(7130, 7130)+`,"count":4},`, 1)
+	newSite(t).expect(t, `m_count{instance="a"} 7130000000 4, `+bucket+` 7130000000 4, `+plain, relayed)
 
 	s = newSite(t) // Its first events are in the series that it had before the separation.
 	s.list = sender.NewList([]sender.Entry{

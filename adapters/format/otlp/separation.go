@@ -17,8 +17,8 @@ import (
 const startLabel = "otel_start"
 
 var errBrief = fault.New(fault.Invalid, "resource_collision",
-	"the processes of this job share their series, and this one is under five seconds old; its next export counts, "+
-		"or set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta")
+	"the processes of this job share their series, and this one is under five seconds old; "+
+		"if it ends before its next export, set OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta")
 
 // descriptivePrefixes begin the resource attributes that never become labels of separated senders: they describe a
 // sender rather than name it, or may contain secrets.

@@ -23,7 +23,7 @@ const (
 // youngPoint is a data point of a histogram that gets a zero unless its series has samples.
 type youngPoint struct {
 	hash       uint64 // of its labels, as in slots
-	startNanos uint64
+	startNanos uint64 // 0 for the first point of a relay, which does not know what was counted before
 	at         int64
 	series     []metric.Series      // the last one stands for all
 	native     *histogram.Histogram // the zero, or nil for a classic histogram
@@ -36,8 +36,8 @@ func (p *youngPoint) start() int64 { return int64(p.startNanos) / nanosPerMilli 
 func (d *Decoder) noteYoung(name string, p point, arrived arrival) {
 	start := metric.Timestamp(d.start) * metric.Millisecond
 	isYoung := max(arrived.at, d.now.UnixMilli())-d.start < youngMax.Milliseconds()
-	if isYoung && arrived.start != 0 && d.sender.probe.IsProcess && start > d.sender.since &&
-		valueOrStale(p, totalOf(p)) > 0 && len(d.young) < trackedMax {
+	if isYoung && d.sender.probe.IsProcess && start > d.sender.since && valueOrStale(p, totalOf(p)) > 0 &&
+		len(d.young) < trackedMax {
 		d.young = append(
 			d.young,
 			youngPoint{hash: seriesHash(name, d.labels), startNanos: arrived.start, at: arrived.at},
@@ -73,14 +73,13 @@ func (d *Decoder) addZeros(ctx context.Context) error {
 		from := metric.Timestamp(p.start()-predecessorMax.Milliseconds()) * metric.Millisecond
 		within = within.Hull(metric.Between(from, metric.Timestamp(p.at)*metric.Millisecond-1))
 	}
-	newest, err := d.options.Senders.Newest(ctx, series, within)
+	haveSamples, err := d.options.Senders.HaveSamples(ctx, series, within)
 	if err != nil {
 		return nil //nolint:nilerr // see above
 	}
 	d.batch.SetUnit(0) // no data point
 	for i, p := range points {
-		// A sample at the start is the zero of an earlier attempt, which may have reached only some shards.
-		if at, found := newest[series[i].Key()]; !found || at.UnixMilli() == p.start() {
+		if !haveSamples[series[i].Key()] {
 			if err := d.addZero(p); err != nil {
 				return err
 			}
@@ -96,14 +95,20 @@ func (d *Decoder) withoutRivals(points []youngPoint) (kept []*youngPoint) {
 	}
 	bySeries := make(map[uint64]*youngPoint, len(points))
 	for i := range points {
-		if p := &points[i]; len(p.series) > 0 && bySeries[p.hash] == nil {
+		if p := &points[i]; len(p.series) > 0 && p.startNanos != 0 && bySeries[p.hash] == nil {
 			bySeries[p.hash] = p
 		}
 	}
-	for key, other := range d.slots.points {
-		if p := bySeries[key.series]; p != nil && p.startNanos != other.start {
-			delete(bySeries, key.series)
+	dropRivalOf := func(series, startNanos uint64) {
+		if p := bySeries[series]; p != nil && p.startNanos != startNanos {
+			delete(bySeries, series)
 		}
+	}
+	for _, other := range points {
+		dropRivalOf(other.hash, other.startNanos)
+	}
+	for key, other := range d.slots.points {
+		dropRivalOf(key.series, other.start)
 	}
 	for i := range points {
 		if p := &points[i]; bySeries[p.hash] == p {

@@ -7052,10 +7052,11 @@ type SenderProbe struct {
 	Attributes    uint64                 `protobuf:"fixed64,2,opt,name=attributes,proto3" json:"attributes,omitempty"`
 	StartNanos    int64                  `protobuf:"varint,3,opt,name=start_nanos,json=startNanos,proto3" json:"start_nanos,omitempty"`
 	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
-	Total         float64                `protobuf:"fixed64,5,opt,name=total,proto3" json:"total,omitempty"`
+	Value         float64                `protobuf:"fixed64,5,opt,name=value,proto3" json:"value,omitempty"`
 	Applied       uint32                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
 	HasId         bool                   `protobuf:"varint,7,opt,name=has_id,json=hasId,proto3" json:"has_id,omitempty"`
 	IsProcess     bool                   `protobuf:"varint,8,opt,name=is_process,json=isProcess,proto3" json:"is_process,omitempty"`
+	IsCounter     bool                   `protobuf:"varint,9,opt,name=is_counter,json=isCounter,proto3" json:"is_counter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7118,9 +7119,9 @@ func (x *SenderProbe) GetAt() int64 {
 	return 0
 }
 
-func (x *SenderProbe) GetTotal() float64 {
+func (x *SenderProbe) GetValue() float64 {
 	if x != nil {
-		return x.Total
+		return x.Value
 	}
 	return 0
 }
@@ -7142,6 +7143,13 @@ func (x *SenderProbe) GetHasId() bool {
 func (x *SenderProbe) GetIsProcess() bool {
 	if x != nil {
 		return x.IsProcess
+	}
+	return false
+}
+
+func (x *SenderProbe) GetIsCounter() bool {
+	if x != nil {
+		return x.IsCounter
 	}
 	return false
 }
@@ -7916,7 +7924,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\"S\n" +
 	"\x15ObserveSendersRequest\x12:\n" +
-	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\xdc\x01\n" +
+	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\xfb\x01\n" +
 	"\vSenderProbe\x12\x16\n" +
 	"\x06series\x18\x01 \x01(\x06R\x06series\x12\x1e\n" +
 	"\n" +
@@ -7925,11 +7933,13 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\vstart_nanos\x18\x03 \x01(\x03R\n" +
 	"startNanos\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x14\n" +
-	"\x05total\x18\x05 \x01(\x01R\x05total\x12\x18\n" +
+	"\x05value\x18\x05 \x01(\x01R\x05value\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\rR\aapplied\x12\x15\n" +
 	"\x06has_id\x18\a \x01(\bR\x05hasId\x12\x1d\n" +
 	"\n" +
-	"is_process\x18\b \x01(\bR\tisProcess\"Z\n" +
+	"is_process\x18\b \x01(\bR\tisProcess\x12\x1d\n" +
+	"\n" +
+	"is_counter\x18\t \x01(\bR\tisCounter\"Z\n" +
 	"\x16ObserveSendersResponse\x12@\n" +
 	"\bverdicts\x18\x01 \x03(\v2$.raftmetrics.worker.v1.SenderVerdictR\bverdicts\"~\n" +
 	"\rSenderVerdict\x12\x19\n" +

@@ -2198,41 +2198,41 @@ func (c *MockSendersCompareCall) DoAndReturn(f func(context.Context, []inbound.S
 	return c
 }
 
-// Newest mocks base method.
-func (m *MockSenders) Newest(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]metric.Timestamp, error) {
+// HaveSamples mocks base method.
+func (m *MockSenders) HaveSamples(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]bool, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Newest", ctx, series, within)
-	ret0, _ := ret[0].(map[string]metric.Timestamp)
+	ret := m.ctrl.Call(m, "HaveSamples", ctx, series, within)
+	ret0, _ := ret[0].(map[string]bool)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
-// Newest indicates an expected call of Newest.
-func (mr *MockSendersMockRecorder) Newest(ctx, series, within any) *MockSendersNewestCall {
+// HaveSamples indicates an expected call of HaveSamples.
+func (mr *MockSendersMockRecorder) HaveSamples(ctx, series, within any) *MockSendersHaveSamplesCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Newest", reflect.TypeOf((*MockSenders)(nil).Newest), ctx, series, within)
-	return &MockSendersNewestCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "HaveSamples", reflect.TypeOf((*MockSenders)(nil).HaveSamples), ctx, series, within)
+	return &MockSendersHaveSamplesCall{Call: call}
 }
 
-// MockSendersNewestCall wrap *gomock.Call
-type MockSendersNewestCall struct {
+// MockSendersHaveSamplesCall wrap *gomock.Call
+type MockSendersHaveSamplesCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockSendersNewestCall) Return(arg0 map[string]metric.Timestamp, arg1 error) *MockSendersNewestCall {
+func (c *MockSendersHaveSamplesCall) Return(arg0 map[string]bool, arg1 error) *MockSendersHaveSamplesCall {
 	c.Call = c.Call.Return(arg0, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockSendersNewestCall) Do(f func(context.Context, []metric.Series, metric.Interval) (map[string]metric.Timestamp, error)) *MockSendersNewestCall {
+func (c *MockSendersHaveSamplesCall) Do(f func(context.Context, []metric.Series, metric.Interval) (map[string]bool, error)) *MockSendersHaveSamplesCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockSendersNewestCall) DoAndReturn(f func(context.Context, []metric.Series, metric.Interval) (map[string]metric.Timestamp, error)) *MockSendersNewestCall {
+func (c *MockSendersHaveSamplesCall) DoAndReturn(f func(context.Context, []metric.Series, metric.Interval) (map[string]bool, error)) *MockSendersHaveSamplesCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
