@@ -135,6 +135,9 @@ func (i *Importer) Import(ctx context.Context, d Directory) (_ Result, err error
 	isOutside := func(p promtsdb.Part) bool { return p.End() <= d.FromMillis || p.Begin() > d.ToMillis }
 	selected := slices.DeleteFunc(slices.Clone(parts), isOutside)
 	if names := i.replicas.add(selected); len(names) > 0 {
+		if err := rejectReplicas(names); err != nil {
+			return Result{}, err
+		}
 		i.observer.PossibleReplicas(names)
 	}
 	if err := h.storeParts(ctx, selected); err != nil {

@@ -2,11 +2,13 @@ package history
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/promtsdb"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // replicaFinder finds the external labels that may mark replicas. Thanos removes those when it queries, but its blocks
@@ -45,4 +47,25 @@ func (f *replicaFinder) add(parts []promtsdb.Part) []string {
 		})
 	}
 	return f.reported[known:]
+}
+
+// replicaLabel matches the names that Thanos and the Prometheus Operator use, such as replica, prometheus_replica and
+// receive_replica. Other labels, such as cluster, usually tell different sources apart.
+var replicaLabel = regexp.MustCompile(`(?i)^(\w+_)?replica(_id|_name)?$`)
+
+// rejectReplicas returns an error if one of the labels that add has found marks replicas.
+func rejectReplicas(names []string) error {
+	i := slices.IndexFunc(names, replicaLabel.MatchString)
+	if i < 0 {
+		return nil
+	}
+	return fault.Newf(
+		fault.Unprocessable,
+		"replica_blocks",
+		"overlapping blocks differ only in the external label %s, "+
+			"so sums would count each sample once for each replica; run `thanos compact "+
+			"--deduplication.replica-label=%[1]s` on your copy of the bucket, with --deduplication.func=penalty for a pair "+
+			"of Prometheus servers, and import that; if they are no replicas, import the blocks of each with its own command",
+		names[i],
+	)
 }

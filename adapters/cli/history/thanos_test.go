@@ -99,12 +99,17 @@ func TestPossibleReplicasAreNamed(t *testing.T) {
 		for _, match := range regexp.MustCompile(`replica-label='(\w+)'`).FindAllStringSubmatch(out, -1) {
 			named = append(named, match[1])
 		}
-		if code != 0 || strings.Join(named, ",") != want {
+		if strings.Contains(want, "replica") {
+			if code != 1 || len(r.mu.stored) > 0 || !strings.Contains(out, "replica-label="+want) {
+				t.Errorf("%v: exit code %d with %d series, %s\nwant a rejection", labels, code, len(r.mu.stored), out)
+			}
+		} else if code != 0 || strings.Join(named, ",") != want {
 			t.Errorf("%v: exit code %d, %s\nwant it to name %q", labels, code, out, want)
 		}
 	}
 	f("r", 0, `"r":"0","site":"eu"`, `"r":"1","site":"eu"`, `"r":"2","site":"eu"`)
-	f("", 1, `"r":"0"`, `"r":"1"`)
+	f("prometheus_replica", 0, `"prometheus_replica":"0"`, `"prometheus_replica":"1"`)
+	f("", 1, `"replica":"0"`, `"replica":"1"`)
 	f("", 0, `"r":"0"`, `"r":"0"`)
 	f("", 0, `"r":"0","site":"eu"`, `"r":"1","site":"us"`)
 }
