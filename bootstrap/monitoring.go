@@ -113,7 +113,7 @@ func (m *member) buildMonitoring() (err error) {
 		Ownership: m.owners, Recorder: m.outgoingResults(m.ownRecorder()), Deleter: m.writer,
 		Queries: m.queries.For(workload.State), Notifier: mon.feed,
 		Clock: m.clock, Timer: n.clock, Observer: n.metrics.Rules(n.events), Leaders: m.owners,
-		Watchdog: n.loops,
+		Watchdog: n.loops, Revisions: m.ownRecorder(),
 	})
 	mon.backfiller = backfill.New(backfill.Config{
 		Files: m.ruleFiles, Registry: n.registry, Engine: m.newRuleEngine(setup, workload.Clients),
@@ -183,7 +183,7 @@ func (m *member) newScraper(setup *promconfig.Source) (*scrape.Scraper, error) {
 func (m *member) clusterNodes() scrape.ClusterNodes {
 	n := m.node
 	return scrape.ClusterNodes{
-		Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view,
+		Self: n.self().ID(), Listener: n.Addr().String(), Peers: m.members, View: m.view, Owners: m.owners,
 		Embedded: n.config.Role() == cluster.Embedded,
 	}
 }

@@ -300,7 +300,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the series of loopback targets change machines at a failover; GET /health names them"
+          summary: "loopback targets are not scraped, since they would change machines at a failover; GET /health names them"
           runbook: docs/reference/alerts.md#raftmetricsloopbacktargets
       - alert: RaftMetricsTargetsDown
         expr: |-

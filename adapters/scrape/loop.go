@@ -206,6 +206,9 @@ func (l *loop) fetch(ctx context.Context, until time.Time) (contentType string, 
 	if l.failure != nil {
 		return "", nil, l.failure
 	}
+	if l.changesMachine(l.s.c.Nodes) {
+		return "", nil, errLoopback
+	}
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	if l.fetcher == nil {

@@ -2,8 +2,11 @@ package scrape
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/common/model"
@@ -37,12 +40,24 @@ func (f *activeTarget) localAddress() string {
 	return cmp.Or(socket, address.Host)
 }
 
-// LoopbackTargets returns the targets whose series would continue with another machine's samples after a failover.
-func (s *Scraper) LoopbackTargets() []string {
-	if !s.c.Nodes.SpanHosts() {
-		return nil
-	}
+var errLoopback = errors.New("not scraped: nodes on several hosts have this loopback target, so its series would " +
+	"change machines at a failover; write the name or address of the machine instead")
+
+// changesMachine reports whether the target's series would continue with another machine's samples after a failover.
+func (f *activeTarget) changesMachine(nodes Nodes) bool {
+	return f.local != "" && nodes.IsOnSeveralHosts(f.hash)
+}
+
+// LoopbackTargets returns the targets that are not scraped because of changesMachine.
+func (s *Scraper) LoopbackTargets() (names []string) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.loopback
+	loopback := s.mu.loopback
+	s.mu.Unlock()
+	for _, f := range loopback {
+		if f.changesMachine(s.c.Nodes) {
+			names = append(names, fmt.Sprintf("%s of job %q", f.local, f.job.config.JobName))
+		}
+	}
+	slices.Sort(names)
+	return names
 }

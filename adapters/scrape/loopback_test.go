@@ -1,6 +1,15 @@
 package scrape
 
-import "testing"
+import (
+	"bytes"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/states"
+)
 
 func TestLocalAddress(t *testing.T) {
 	t.Parallel()
@@ -20,4 +29,35 @@ func TestLocalAddress(t *testing.T) {
 	f("proxy_url: 'http://proxy'", "localhost:9100", "")
 	f("relabel_configs: [{source_labels: [__address__], target_label: __param_host}, "+toLocal, "db:1", "")
 	f("relabel_configs: ["+toLocal, "db:1", "localhost:1")
+}
+
+// offered is a cluster in which nodes on several hosts have every target, or none.
+type offered struct {
+	states.NoNodes
+	onSeveralHosts bool
+}
+
+func (o offered) IsOnSeveralHosts(uint64) bool { return o.onSeveralHosts }
+
+func TestLoopbackTargetOfSeveralHostsIsNotScraped(t *testing.T) {
+	t.Parallel()
+	exporter := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer exporter.Close()
+	for _, onSeveralHosts := range []bool{false, true} {
+		s := New(Config{
+			Nodes: offered{onSeveralHosts: onSeveralHosts}, Clock: states.Clock{},
+			ReserveBody: func(func()) (BodyReservation, bool) { return nil, false },
+		})
+		l := newLoop(s, someTarget(t, "scheme: http", exporter.Listener.Addr().String()))
+		l.body = &bytes.Buffer{}
+		if _, _, err := l.fetch(
+			t.Context(),
+			time.Now().Add(time.Minute),
+		); errors.Is(
+			err,
+			errLoopback,
+		) != onSeveralHosts {
+			t.Errorf("on several hosts: %v, but the error is %v", onSeveralHosts, err)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -19,6 +20,7 @@ type ClusterNodes struct {
 	Listener string // the address on which this node listens
 	Peers    outbound.Peers
 	View     outbound.ClusterView
+	Owners   interface{ View() *ownership.View }
 	// Embedded is set on a single node, whose address in the cluster state is not in use.
 	Embedded bool
 }
@@ -55,11 +57,12 @@ func (n ClusterNodes) NodeAt(ctx context.Context, host, port string) (name strin
 	return "", false
 }
 
-// SpanHosts implements Nodes.
-func (n ClusterNodes) SpanHosts() bool {
+// IsOnSeveralHosts implements Nodes.
+func (n ClusterNodes) IsOnSeveralHosts(hash uint64) bool {
+	offering := n.Owners.View().Offering(ownership.Task{Kind: ownership.Target, ID: hash})
 	hosts := map[string]bool{}
 	for _, node := range n.View.State().Nodes() {
-		if host := hostOf(node.Address()); !isLoopback(host) {
+		if host := hostOf(node.Address()); !isLoopback(host) && slices.Contains(offering, node.ID()) {
 			hosts[host] = true
 		}
 	}

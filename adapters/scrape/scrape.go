@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -92,8 +91,9 @@ type Nodes interface {
 	http.RoundTripper
 	// NodeAt returns the name of the node that listens at a host and port, if there is one. It may resolve names.
 	NodeAt(ctx context.Context, host, port string) (name string, found bool)
-	// SpanHosts reports whether the nodes advertise different hosts other than loopback. It does not block.
-	SpanHosts() bool
+	// IsOnSeveralHosts reports whether the target with this hash is offered by nodes that advertise different hosts
+	// other than loopback. It does not block.
+	IsOnSeveralHosts(hash uint64) bool
 }
 
 // Scraper scrapes the targets that this node owns, while Run runs.
@@ -118,8 +118,8 @@ type Scraper struct {
 		report target.Report // without the active targets
 
 		failures []target.Failure
-		empty    []string // jobs without targets
-		loopback []string // targets on the machine that scrapes them
+		empty    []string        // jobs without targets
+		loopback []*activeTarget // targets on the machine that scrapes them
 	}
 }
 
@@ -229,7 +229,8 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 	report := target.Report{DroppedCount: map[string]int{}}
 	previous := s.targets
 	s.targets = map[string]*activeTarget{}
-	var empty, loopback []string
+	var empty []string
+	var loopback []*activeTarget
 	for name, j := range s.jobs {
 		report.DroppedCount[name] = 0 // as Prometheus lists jobs that drop nothing
 		before := len(s.targets)
@@ -243,8 +244,8 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 	s.sharing = map[string]int{}
 	for _, f := range s.targets {
 		s.sharing[f.health]++
-		if address := f.localAddress(); address != "" {
-			loopback = append(loopback, fmt.Sprintf("%s of job %q", address, f.job.config.JobName))
+		if f.local != "" {
+			loopback = append(loopback, f)
 		}
 	}
 	now := s.now()
@@ -259,7 +260,6 @@ func (s *Scraper) updateTargets(groups map[string][]*targetgroup.Group, discover
 		}
 	}
 	slices.Sort(empty)
-	slices.Sort(loopback)
 	s.mu.Lock()
 	s.mu.report, s.mu.empty = report, empty
 	s.mu.loopback = loopback

@@ -80,6 +80,7 @@ type activeTarget struct {
 	key      string // job, labels and URL
 	url      string // without secrets
 	health   string // the labels of its up series
+	local    string // see localAddress
 	hash     uint64
 	interval time.Duration
 	timeout  time.Duration
@@ -123,6 +124,7 @@ func findTargets(j *job, groups []*targetgroup.Group, into map[string]*activeTar
 			f := &activeTarget{job: j, target: t, url: target.Redact(address), health: public.String()}
 			f.key = name + "\x00" + f.health + "\x00" + address
 			f.hash = hashOf(name, f.health, address)
+			f.local = f.localAddress()
 			f.interval, f.timeout = durationOf(t, model.ScrapeIntervalLabel, j.config.ScrapeInterval), durationOf(t,
 				model.ScrapeTimeoutLabel, j.config.ScrapeTimeout)
 			own[f.key] = f

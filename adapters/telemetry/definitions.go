@@ -281,7 +281,7 @@ var definitions = map[Metric]definition{
 	RulesStalled: {gauge, "Rule groups that this node fails to evaluate, or that have no owner.", nil, nil},
 	Targets:      {gauge, "Targets that this node scrapes, by health: up, down or unknown.", []string{"health"}, nil},
 
-	TargetsLoopback:  {gauge, "Loopback targets that this node knows in a cluster of several hosts.", nil, nil},
+	TargetsLoopback:  {gauge, "Loopback targets that nodes on several hosts have, and none scrapes.", nil, nil},
 	RulesShortRanges: {gauge, "Ranges in rules that have too few samples of a series, or cannot be checked.", nil, nil},
 	RulesOutdated:    {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
 	DiskFailed: {

@@ -59,7 +59,7 @@ func NameTargets(targets []string) string {
 func LoopbackTargets(v *ownership.View) string {
 	for _, r := range v.Live {
 		if targets := r.Settings[SettingLoopback]; targets != "" {
-			return "each node reaches another machine at a loopback target, so its series change machines at a " +
+			return "loopback targets are not scraped, because their series would change machines at a " +
 				"failover: " + targets + "; write the name or address of the machine instead"
 		}
 	}

@@ -62,6 +62,9 @@ type Config struct {
 	Timer     outbound.Timer
 	Observer  outbound.RuleObserver
 	Watchdog  steps.Watchdog // may be nil
+	// Revisions stores the results that replace earlier ones. Remote write must not send them, since receivers reject
+	// a second value for a timestamp. If it is nil, nothing is revised.
+	Revisions inbound.Recorder
 }
 
 // Evaluator evaluates the groups that this node owns. Run it on every node.

@@ -137,8 +137,8 @@ func (v *evaluation) store(ctx context.Context) error {
 		n := min(len(v.batch), metric.BatchSamplesMax)
 		var rejections inbound.Rejections
 		special := slices.ContainsFunc(v.batch[:n], isSpecial)
-		_, err := v.config.Recorder.Record(ctx, inbound.RecordRequest{
-			Observations: v.batch[:n], Rule: write.KeepValues, Special: special, Rejections: &rejections,
+		_, err := v.recorder.Record(ctx, inbound.RecordRequest{
+			Observations: v.batch[:n], Rule: v.writeRule, Special: special, Rejections: &rejections,
 			UseReserve: v.plan.group.MonitorsCluster(),
 		})
 		confirmed.Forget(ctx) // The next stage reads these results.

@@ -54,6 +54,7 @@ type graph struct {
 	groups []rule.Group
 	inputs func(*rule.Rule) []rule.Input
 	direct map[ruleRef][]ruleRef
+	parsed map[ruleRef][]rule.Input
 }
 
 // sourcesOf returns the rules whose results a rule reads, directly or not.
@@ -76,11 +77,7 @@ func (g *graph) directSourcesOf(reader ruleRef) []ruleRef {
 	if isKnown {
 		return refs
 	}
-	var inputs []rule.Input
-	_ = panics.Catch(func() error { // The rule's evaluation reports it.
-		inputs = g.inputs(&reader.group.Rules[reader.index])
-		return nil
-	})
+	inputs := g.inputsOf(reader)
 	for i := range g.groups {
 		for k := range g.groups[i].Rules {
 			writer := &g.groups[i].Rules[k]
@@ -91,6 +88,18 @@ func (g *graph) directSourcesOf(reader ruleRef) []ruleRef {
 	}
 	g.direct[reader] = refs
 	return refs
+}
+
+func (g *graph) inputsOf(reader ruleRef) (inputs []rule.Input) {
+	inputs, isKnown := g.parsed[reader]
+	if !isKnown {
+		_ = panics.Catch(func() error { // The rule's evaluation reports it.
+			inputs = g.inputs(&reader.group.Rules[reader.index])
+			return nil
+		})
+		g.parsed[reader] = inputs
+	}
+	return inputs
 }
 
 // readsGroup reports whether any rule of a group reads results of the group with a key.
@@ -144,20 +153,27 @@ func (gr *groupRunner) currentSources() *sources {
 	return &gr.sources
 }
 
-func (gr *groupRunner) findSources() sources {
+// newGraph returns the graph of all groups, this one in it, and a channel that is closed once the groups have changed.
+func (gr *groupRunner) newGraph() (_ *graph, own *rule.Group, changed <-chan struct{}) {
 	groups, changed := gr.config.Registry.Groups()
 	// The registry may have another version of the group than the plan.
 	groups = append(slices.DeleteFunc(groups, func(g rule.Group) bool { return g.Key() == gr.key }), gr.plan.group)
-	own := len(groups) - 1
+	return &graph{
+		groups: groups, inputs: gr.config.Engine.Inputs, direct: map[ruleRef][]ruleRef{},
+		parsed: map[ruleRef][]rule.Input{},
+	}, &groups[len(groups)-1], changed
+}
+
+func (gr *groupRunner) findSources() sources {
+	graph, own, changed := gr.newGraph()
 	s := sources{
-		graph:    &graph{groups: groups, inputs: gr.config.Engine.Inputs, direct: map[ruleRef][]ruleRef{}},
-		outdated: changed, readsBack: map[rule.Key]bool{},
+		graph: graph, outdated: changed, readsBack: map[rule.Key]bool{},
 		own: make([][]int, len(gr.plan.keys)), others: make([][]*source, len(gr.plan.keys)),
 	}
 	known, keys := map[ruleRef]*source{}, map[*rule.Group][]string{}
 	for i := range gr.plan.keys {
-		for _, ref := range s.graph.sourcesOf(ruleRef{&groups[own], i}) {
-			if ref.group == &groups[own] {
+		for _, ref := range s.graph.sourcesOf(ruleRef{own, i}) {
+			if ref.group == own {
 				s.own[i] = append(s.own[i], ref.index)
 				continue
 			}

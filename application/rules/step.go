@@ -23,6 +23,10 @@ func (gr *groupRunner) step(ctx context.Context) (wait time.Duration, err error)
 	if gr.phase == phase.TakingOver && err == nil { // A takeover alone must not end a stall.
 		wait, err = gr.transition(ctx)
 	}
+	isIdle := err == nil && wait > 0 && gr.phase == phase.OnSchedule && gr.current == nil
+	if isIdle && gr.revise(ctx) {
+		return 0, nil
+	}
 	return min(wait, recheck), err
 }
 
@@ -150,6 +154,7 @@ func (gr *groupRunner) evaluate(ctx context.Context, now time.Time) error {
 		gr.pace += (min(took, 2*done.plan.group.Interval) - gr.pace) / paceLength
 	}
 	gr.turnDelay = 0
+	gr.queueRevision(done)
 	gr.publish(done)
 	gr.config.Observer.Evaluated(gr.status())
 	return gr.notify(ctx)

@@ -21,6 +21,7 @@ func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) error {
 		return err
 	}
 	gr.state = state
+	gr.revisions.inherited = state.last
 	gr.laneDelays = map[string]hold.Delay{}
 	gr.detector.TakeOver(gr.savedOutage, state.last, gr.config.Clock.Now(), gr.config.Clock.Monotonic()-gr.began)
 	gr.publish(nil)

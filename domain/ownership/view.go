@@ -262,6 +262,16 @@ func (v *View) Offered(t Task) bool {
 	return slices.ContainsFunc(v.Live, has) || slices.ContainsFunc(v.Down, has)
 }
 
+// Offering returns the members that are known to have a task, even if they are down.
+func (v *View) Offering(t Task) (nodes []cluster.NodeID) {
+	for _, r := range slices.Concat(v.Live, v.Down) {
+		if r.Inventory.Has(t) {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}
+
 // Problems returns the problems that a node reports, or none if it is down.
 func (v *View) Problems(id cluster.NodeID) map[string]string {
 	for i := range v.nodes {

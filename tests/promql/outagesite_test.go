@@ -102,7 +102,7 @@ func (s *site) start(name string) (stop func()) {
 	evaluator := rules.New(rules.Config{
 		Node: name, Registry: s.registry, Shards: s.shards, Ownership: n, Leaders: s, Clock: n, Timer: n,
 		Engine:   ruleengine.New(ruleengine.Config{Querier: env, Labels: env, ExternalURL: &url.URL{}}),
-		Recorder: n, Queries: s, Notifier: s, Observer: s,
+		Recorder: n, Revisions: n, Queries: s, Notifier: s, Observer: s,
 	})
 	s.newest = evaluator
 	ctx, cancel := context.WithCancel(s.t.Context())

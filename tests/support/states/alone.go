@@ -32,8 +32,8 @@ func (NoNodes) RoundTrip(*http.Request) (*http.Response, error) { return nil, er
 // NodeAt implements scrape.Nodes.
 func (NoNodes) NodeAt(context.Context, string, string) (string, bool) { return "", false }
 
-// SpanHosts implements scrape.Nodes.
-func (NoNodes) SpanHosts() bool { return false }
+// IsOnSeveralHosts implements scrape.Nodes.
+func (NoNodes) IsOnSeveralHosts(uint64) bool { return false }
 
 // Healthy is the admin.NodeHealth of nodes without problems.
 type Healthy struct{}

@@ -1,0 +1,121 @@
+package promql
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+)
+
+// order is a sample of a shop, which arrives with a batch.
+type order struct {
+	shop        string
+	at, arrives time.Time
+	cents       float64
+}
+
+// drawOrders returns the orders of five minutes as they arrive, up to 50 seconds late. Some shops sell rarely.
+func drawOrders(r *rand.Rand, from time.Time) (orders []order) {
+	for shop, gap := range []int{2, 20, 150} {
+		batch := time.Duration(1+r.IntN(50)) * time.Second
+		at := from
+		for at = at.Add(time.Second); at.Sub(from) < 5*time.Minute; {
+			orders = append(orders, order{fmt.Sprint(shop), at, at.Truncate(batch).Add(batch), float64(1 + r.IntN(99))})
+			at = at.Add(time.Duration(1+r.IntN(1000*gap)) * time.Millisecond)
+		}
+	}
+	slices.SortStableFunc(orders, func(a, b order) int { return a.arrives.Compare(b.arrives) })
+	return orders
+}
+
+func (s *site) deliver(o order) {
+	time.Sleep(time.Until(o.arrives))
+	synctest.Wait()
+	app := s.AppenderV2(s.t.Context())
+	series := labels.FromStrings("__name__", "orders", "shop", o.shop)
+	if _, err := app.Append(0, series, 0, o.at.UnixMilli(), o.cents, nil, nil, storage.AppendV2Options{}); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := app.Commit(); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// shopGroups record the orders of each interval, in their own group and in two that read it, and alert on them.
+func shopGroups(interval time.Duration) []rule.Group {
+	group := func(name string, rules ...rule.Rule) rule.Group {
+		return rule.Group{File: "f", Name: name, Interval: interval, Rules: rules}
+	}
+	once := fmt.Sprintf("[%ds]", int(interval.Seconds()))
+	return []rule.Group{
+		group("shops",
+			rule.Rule{Record: "shop:cents", Expression: "sum_over_time(orders" + once + ")"},
+			rule.Rule{Record: "all:cents", Expression: "sum(shop:cents)"},
+			rule.Rule{Alert: "Selling", Expression: "sum_over_time(all:cents[1h]) > 0"}),
+		group("summed", rule.Rule{Record: "summed:cents", Expression: "sum(sum_over_time(shop:cents" + once + "))"}),
+		group("copied", rule.Rule{Record: "copied:cents", Expression: "summed:cents"}),
+	}
+}
+
+// TestRecordedTotalsEqualTheLedger sends late batches, in half of the cases across a failover.
+func TestRecordedTotalsEqualTheLedger(t *testing.T) {
+	t.Parallel()
+	seed := testseed.Get(t)
+	for i := range testseed.Cases(t, 8) {
+		synctest.Test(t, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, uint64(i)))
+			interval := []time.Duration{5 * time.Second, 15 * time.Second, time.Minute, 2 * time.Minute}[i%4]
+			s := newSite(t, shopGroups(interval)...)
+			s.elect("a")
+			stop := s.start("a")
+			s.start("b")
+			orders := drawOrders(r, time.Now().Add(2*interval))
+			failover, ledger := r.IntN(len(orders)), 0.0
+			for k, o := range orders {
+				if k == failover && i/4%2 == 1 {
+					stop()
+					s.elect("b")
+				}
+				s.deliver(o)
+				ledger += o.cents
+			}
+			s.runUntil(time.Now().Add(3*interval + 2*time.Minute))
+			for _, name := range []string{"shop:cents", "all:cents", "summed:cents", "copied:cents"} {
+				if got := s.valueAt("sum(sum_over_time("+name+"[1d]))", time.Now()); got != ledger {
+					t.Errorf("case %d, every %v: %s adds up to %v, want %v", i, interval, name, got, ledger)
+				}
+			}
+			if pages := s.mu.pages["Selling"]; len(pages) != 1 {
+				t.Errorf("case %d: pages at %v, want one", i, pages)
+			}
+		})
+	}
+}
+
+// TestRevisionsDelayNoPage has an order that is on time, and revisions that take longer than the interval.
+func TestRevisionsDelayNoPage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 15 * time.Second
+		groups := shopGroups(interval)[:1]
+		s := newSite(t, groups...)
+		s.catchUpTime = map[string]time.Duration{groups[0].Rules[0].Expression: time.Hour}
+		time.Sleep(time.Until(groups[0].Next(time.Now())))
+		s.elect("a")
+		s.start("a")
+		at := time.Now().Add(3*time.Minute + time.Second)
+		s.deliver(order{"a", at, at, 1})
+		s.runUntil(at.Add(time.Minute))
+		if pages := s.mu.pages["Selling"]; len(pages) != 1 || !pages[0].Equal(groups[0].Next(at)) {
+			t.Errorf("pages at %v, want one at %v", pages, groups[0].Next(at))
+		}
+	})
+}
