@@ -65,7 +65,7 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	if a.HeldShare != nil {
 		t.Buf = response.AppendNumber(append(t.Buf, `,"held_share":`...), *a.HeldShare)
 	}
-	t.Buf = append(appendWarnings(t.Buf, a.Warnings), ',')
+	t.Buf = append(t.Buf, ',')
 	groups := a.Read()
 	if len(a.Query.GroupBy()) == 0 {
 		if groups.NextGroup() {
@@ -86,21 +86,6 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 		t.Buf = append(t.Buf, '}')
 	}
 	t.Buf = append(t.Buf, "]}"...)
-}
-
-// appendWarnings appends the field with the warnings, if there are any.
-func appendWarnings(b []byte, warnings []string) []byte {
-	if len(warnings) == 0 {
-		return b
-	}
-	b = append(b, `,"warnings":[`...)
-	for i, warning := range warnings {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = response.AppendText(b, warning)
-	}
-	return append(b, ']')
 }
 
 // writeGroup appends the field with the values of r's current group. heads is nil for a query without windows.

@@ -112,7 +112,7 @@ paths:
         - {name: window_offset, in: query, schema: {type: string}, description: "Starts each window later, or earlier if negative: 6h for days from 06:00, 14d for months from the 15th, 3mo for years from April"}
         - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
         - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: "The value of empty windows. Without to, they end with the last sample, or reach now if from is relative"}
-        - {name: hold, in: query, schema: {type: string}, description: "For time_avg, integral and duration: how long any value holds, such as 15m or forever. By default a value holds until the next sample, and a series' last one for a day, and the response has a warning"}
+        - {name: hold, in: query, schema: {type: string}, description: "How long a value holds, such as 15m or forever. Required for time_avg, integral and duration. With fill=previous it bounds the age of what is repeated, and is required if groups have no sample in the range"}
         - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
         - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
         - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}
@@ -2345,7 +2345,6 @@ components:
         approximate: {type: object, properties: {relative_error: {type: number, format: double}}, description: Only with approx=1}
         truncated: {type: boolean, description: Only if limit has omitted groups}
         held_share: {type: number, format: double, description: "Only with time_avg, integral or duration: the share of their time that lies after the last samples of series"}
-        warnings: {type: array, items: {type: string}, description: What the result lacks}
         aggregations: {$ref: "#/components/schemas/Aggregations"}
         window: {type: string}
         windows: {$ref: "#/components/schemas/Windows"}

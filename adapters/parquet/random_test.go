@@ -292,7 +292,7 @@ func (w *world) request() aggregate.Request {
 	return aggregate.Request{
 		Query: must(aggregate.NewQuery(spec)), Aggregations: must(aggregate.ParseAggregations(names)),
 		Fill: pick(w, aggregate.FillNone, aggregate.FillPrevious),
-		Now:  now, HoldLimit: pick(w, 0, hourMicros, aggregate.HoldForever),
+		Now:  now, HoldLimit: pick(w, hourMicros, 24*hourMicros, aggregate.HoldForever),
 	}
 }
 

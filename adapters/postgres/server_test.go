@@ -36,10 +36,12 @@ func TestStartup(t *testing.T) {
 			c.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices = append(notices, n.Message) }
 		})
 	must(t, err)
-	if zone := c.ParameterStatus("TimeZone"); zone != "UTC" || len(notices) != 1 {
-		t.Errorf("TimeZone=%s with the notices %q, want UTC and a warning", zone, notices)
+	if zone := c.ParameterStatus("TimeZone"); zone != "Europe/Rome" || len(notices) != 0 {
+		t.Errorf("TimeZone=%s with the notices %q, want that of the login, and none", zone, notices)
 	}
 	c.query("RESET ALL; SHOW statement_timeout", "(RESET) statement_timeout: 7min (SELECT 1) I")
+	c.query("SET TIME ZONE 'UTC'; RESET ALL; SHOW TimeZone", "(SET) (RESET) TimeZone: Europe/Rome (SELECT 1) I")
+	r.expectLogin(invalidParameterValue, token, "TimeZone=Mars/Olympus")
 	r.server.ports.Store(nil)
 	r.expectLogin(cannotConnectNow, token, "")
 }

@@ -147,9 +147,9 @@ func (c *session) change(name, value string, targets ...map[string]string) error
 // startupOption matches a setting in the startup parameter options, such as -c statement_timeout=5s.
 var startupOption = regexp.MustCompile(`(?:-c ?|--)(\w+)=(\S*)`)
 
-// applyStartup applies the settings of a startup message. Drivers send some that their users cannot change, such as
-// Java's time zone, so a rejected one causes only a warning.
-func (c *session) applyStartup(parameters map[string]string) {
+// applyStartup applies the settings of a startup message. Drivers send some that their users cannot change, so a
+// rejected one causes only a warning. An unknown time zone ends the login, because dates would be those of another.
+func (c *session) applyStartup(parameters map[string]string) error {
 	for _, option := range startupOption.FindAllStringSubmatch(parameters["options"], -1) {
 		parameters[option[1]] = option[2]
 	}
@@ -157,12 +157,15 @@ func (c *session) applyStartup(parameters map[string]string) {
 		if slices.Contains([]string{"user", "database", "options"}, name) {
 			continue
 		}
-		if strings.EqualFold(name, pgsql.TimeZone) && !utcZone.MatchString(value) {
-			c.warn("the time zone sent at login is ignored, and the session is in UTC; change it with SET TIME ZONE")
-		} else if err := c.change(name, value, c.settings); err != nil {
+		err := c.change(name, value, c.settings)
+		if err != nil && strings.EqualFold(name, pgsql.TimeZone) {
+			return err
+		}
+		if err != nil {
 			c.warn(err.Error())
 		}
 	}
+	return nil
 }
 
 var (

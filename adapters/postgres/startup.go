@@ -58,7 +58,9 @@ func (c *session) login(ctx context.Context) error {
 			c.send(&pgproto3.ParameterStatus{Name: s.Name, Value: s.Value})
 		}
 	}
-	c.applyStartup(startup.Parameters)
+	if err := c.applyStartup(startup.Parameters); err != nil {
+		return err
+	}
 	c.initial = c.settings
 	c.restore(c.initial)
 	c.send(&c.key)

@@ -64,19 +64,13 @@ const (
 // errNeedsStarts ends an evaluation with startsOff, which is then repeated with startsOn.
 var errNeedsStarts = errors.New("the evaluation needs start timestamps")
 
-// warnOfTotals reports a function that has another result for a delta series than its namesake in /aggregate. Other
-// uses of the running total get a note.
+// warnOfTotals reports a function that has another result for a delta series than its namesake in /aggregate.
 func (s *seriesSet) warnOfTotals(name metric.Metric) {
 	if s.view == viewTotal && s.ties == tiesAll {
 		s.querier.warnings.Add(fmt.Errorf(
 			"%w: metric %q is stored as deltas, and %s uses their running total; "+
 				"for the deltas themselves use sum_over_time, count_over_time or /aggregate",
 			annotations.PromQLWarning, name.String(), s.function))
-	} else if s.view == viewTotal {
-		s.querier.warnings.Add(fmt.Errorf(
-			"%w: metric %q is the sum of its stored deltas, which falls when old ones expire; "+
-				"use rate or increase before you record or federate it",
-			annotations.PromQLInfo, name.String()))
 	}
 }
 

@@ -19,6 +19,9 @@ var _ outbound.PromQLEvaluator = (*Engine)(nil)
 
 var errNoTable = fault.New(fault.Invalid, "invalid_statement", "the result of promql() is a string, not a table")
 
+var errHistograms = fault.New(fault.Invalid, "invalid_statement",
+	"the result of promql() has native histograms; use histogram_count, histogram_sum or histogram_quantile")
+
 // Evaluate implements outbound.PromQLEvaluator.
 func (e *Engine) Evaluate(
 	ctx context.Context, q statement.PromQL, requirement consistency.Requirement, use outbound.ResultFunc,
@@ -48,8 +51,7 @@ func (e *Engine) Evaluate(
 		return 0, nil, errNoTable
 	}
 	if slices.ContainsFunc(matrix, func(s promql.Series) bool { return len(s.Histograms) > 0 }) {
-		result.Warnings = append(result.Warnings,
-			"promql() omits native histograms; use histogram_count, histogram_sum or histogram_quantile")
+		return 0, nil, errHistograms
 	}
 	return result.SamplesRead, result.Warnings, passSeries(matrix, use)
 }

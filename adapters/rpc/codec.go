@@ -87,9 +87,7 @@ func encodeQuery(q aggregate.Query) *workerpb.Query {
 		m.Frame = []int64{frame.From, frame.To}
 	}
 	if h := q.Hold(); q.HasTimeline() {
-		m.Hold = &workerpb.Hold{
-			Limit: h.Limit, Now: int64(h.Now), EndsWithSamples: h.EndsWithSamples, Lookback: h.Lookback,
-		}
+		m.Hold = &workerpb.Hold{Limit: h.Limit, Now: int64(h.Now), Lookback: h.Lookback}
 	}
 	if span, months, shifts, is := q.Window().Calendar(); is {
 		m.WindowWidth, m.Calendar = unequalWidth, &workerpb.Calendar{Span: span, Months: months}
@@ -165,12 +163,15 @@ func decodeQuery(m *workerpb.Query) (aggregate.Query, error) {
 		}
 		window = window.Framed(frame)
 	}
+	if m.GetHold().GetEndsWithSamples() { // from a gateway of release 695281ac
+		return aggregate.Query{}, fault.Field("to", "is missing", "the end of the range, until all nodes are upgraded")
+	}
 	spec := aggregate.QuerySpec{
 		Metric: name, Matchers: matchers, Window: window, GroupBy: m.GetGroupBy(),
 		Detail: aggregate.Detail(m.GetDetail()),
 		Hold: aggregate.Hold{
 			Limit: m.GetHold().GetLimit(), Now: metric.Timestamp(m.GetHold().GetNow()),
-			EndsWithSamples: m.GetHold().GetEndsWithSamples(), Lookback: m.GetHold().GetLookback(),
+			Lookback: m.GetHold().GetLookback(),
 		},
 	}
 	if keys := len(m.GetGroupBy()); keys > 0 {

@@ -71,7 +71,7 @@ func drawQuery(t *rapid.T) aggregate.Query {
 	}
 	if spec.Detail&aggregate.DetailHolds != 0 {
 		spec.Detail &= aggregate.DetailHolds | aggregate.DetailLead | aggregate.DetailEdges
-		spec.Hold = aggregate.Hold{Limit: 20, Now: 240, EndsWithSamples: rapid.Bool().Draw(t, "ends with samples")}
+		spec.Hold = aggregate.Hold{Limit: 20, Now: 240}
 	}
 	if len(spec.GroupBy) == 2 && rapid.Bool().Draw(t, "listed") {
 		spec.Groups = [][]string{{"a", ""}}

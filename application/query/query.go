@@ -11,7 +11,6 @@ package query
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/application/query/cursor"
@@ -58,7 +57,7 @@ var errCalendar = fault.New(fault.Unavailable, "format_level",
 
 // errOlderNode rejects aggregations that a node in the query does not know.
 var errOlderNode = fault.New(fault.Unavailable, "older_node",
-	"a node with samples of this metric runs an earlier version, which knows no time_avg, integral and duration; "+
+	"a node with samples of this metric runs an earlier version, which cannot compute these aggregations; "+
 		"try again once all nodes run this version").
 	WithRetryAfter(30 * time.Second)
 
@@ -67,15 +66,6 @@ var errOlderWindows = fault.New(fault.Unavailable, errOlderNode.Code(),
 	"a node with samples of this metric runs an earlier version, which knows no window_offset; "+
 		"try again once all nodes run this version").
 	WithRetryAfter(30 * time.Second)
-
-// olderRates are the forms of rate that nodes of earlier releases know: a1cfe700, and those before it.
-var olderRates = []struct {
-	unknown aggregate.Detail
-	lack    string
-}{
-	{aggregate.DetailNeighbours, "omits series that are late or have a gap at an end of the range"},
-	{aggregate.DetailNeighbours | aggregate.DetailRates, "ignores the time between samples"},
-}
 
 // Service serves queries. It is safe for concurrent use and owns no goroutine.
 type Service struct {
@@ -145,20 +135,14 @@ func (s *Service) compute(
 	}
 	tables := &shardTables{ctx: ctx, service: s, need: req.Requirement, memory: memory}
 	result, err := aggregate.Compute(query, tables)
-	for _, older := range olderRates {
-		if !aggregate.IsUnknownDetail(err) || !slices.Contains(query.Aggregations, aggregate.Rate) {
-			break
-		}
-		query.Unknown = older.unknown
-		result, err = aggregate.Compute(query, tables)
-		result.Warnings = append(result.Warnings, "a node with samples of this metric runs an earlier version, "+
-			"so rate "+older.lack+" until all nodes run this version")
-	}
-	if aggregate.IsUnknownDetail(err) && query.IsTimeWeighted() {
+	if aggregate.IsUnknownDetail(err) {
 		return aggregate.Result{}, errOlderNode.WithCause(err)
 	}
 	if aggregate.IsUnknownWindow(err) && !query.Query.Window().Offset().IsZero() {
 		return aggregate.Result{}, errOlderWindows.WithCause(err)
+	}
+	if err == nil && result.IsEmpty && query.RejectsHistograms {
+		err = s.rejectHistograms(ctx, query.Query, req.Requirement)
 	}
 	return result, err
 }

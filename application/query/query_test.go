@@ -628,15 +628,12 @@ func TestNodeWithoutTimelines(t *testing.T) {
 		})
 	run := func(aggregations ...aggregate.Aggregation) (aggregate.Result, error) {
 		return r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Request: aggregate.Request{Query: r.query, Aggregations: aggregations},
+			Request: aggregate.Request{Query: r.query, Aggregations: aggregations, HoldLimit: 1},
 		})
 	}
-	result, err := run(aggregate.Rate)
-	defer result.Release()
-	if err != nil || len(result.Warnings) != 1 {
-		t.Errorf("rate: %v with the warnings %q, want a result with one", err, result.Warnings)
-	}
-	_, err = run(aggregate.Rate, aggregate.Integral)
+	_, err := run(aggregate.Rate)
+	wantFault(t, err, fault.Unavailable, "older_node")
+	_, err = run(aggregate.Integral)
 	wantFault(t, err, fault.Unavailable, "older_node")
 }
 
@@ -656,24 +653,4 @@ func TestNodeWithoutOffsets(t *testing.T) {
 		Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
 	})
 	wantFault(t, err, fault.Unavailable, "older_node")
-}
-
-// TestNodeWithoutNeighbours covers nodes of a1cfe700, which have timelines, but read no samples after the range.
-func TestNodeWithoutNeighbours(t *testing.T) {
-	r := newRig(t)
-	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
-	r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-			if q.HasNeighbours() {
-				return aggregate.Table{}, fault.Field("detail", "is unknown", "details that this release knows")
-			}
-			return aggregate.Table{SeriesKnown: true}, nil
-		})
-	result, err := r.Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{
-		Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Rate, aggregate.Integral}, HoldLimit: 1,
-	}})
-	defer result.Release()
-	if err != nil || len(result.Warnings) != 1 || !strings.Contains(result.Warnings[0], "a gap at an end") {
-		t.Errorf("%v with the warnings %q, want a result with one about gaps", err, result.Warnings)
-	}
 }

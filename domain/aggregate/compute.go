@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,21 +21,49 @@ type Tables interface {
 // Compute executes a request in rounds, each of which reads one table. Most requests take one round; exact quantiles
 // usually take two or three more. Concurrent writes between rounds are safe.
 //
-// In addition to the errors of tables, it returns ErrOverflow for a value out of range, and ErrTooManyWindows or
-// ErrTooManyCells if the windows without samples exceed the limits.
+// A result is whole. In addition to the errors of tables, Compute returns ErrNoHold or ErrSilentGroups for a request
+// that needs a HoldLimit, ErrOverflow for a value out of range, and ErrTooManyWindows or ErrTooManyCells if the windows
+// without samples exceed the limits.
 func Compute(request Request, tables Tables) (Result, error) {
+	if request.IsTimeWeighted() && request.HoldLimit == 0 {
+		return Result{}, ErrNoHold
+	}
+	request.EndsNow = request.EndsNow || request.IsTimeWeighted()
 	request.Query.keepsCrossed = request.fillsPastRates()
-	result, err := compute(request, tables)
-	if request.Query.keepsCrossed && (errors.Is(err, ErrTooManyCells) || tables.IsTooLarge(err)) {
-		request.Query.keepsCrossed = false
-		result, err = compute(request, tables)
-		result.Warnings = append(result.Warnings, warningNoCrossed)
+	if request.Fill == FillPrevious && slices.ContainsFunc(request.Aggregations, Aggregation.repeats) {
+		request.repeated = request.Query.window
+	}
+	c := newComputation(request, tables)
+	result, err := c.result()
+	switch {
+	case len(request.Query.groupBy) == 0:
+	case request.needsHolds():
+		err = c.advise(
+			err,
+			"series without a sample in the range count for as long as hold, so a shorter hold may help",
+		)
+	case request.Query.keepsCrossed:
+		err = c.advise(err, "with fill, rate also has the groups with samples only before and after the range, so "+
+			"select fewer groups, or omit fill")
 	}
 	return result, err
 }
 
-func compute(request Request, tables Tables) (Result, error) {
-	c := newComputation(request, tables)
+// exceedsLimit reports whether an error, which may be nil, says that a smaller request may succeed.
+func (c *computation) exceedsLimit(err error) bool {
+	return err != nil && (c.IsTooLarge(err) || errors.Is(err, ErrTooManyCells))
+}
+
+// advise adds a way to ask for less to an error that exceedsLimit.
+func (c *computation) advise(err error, advice string) error {
+	if !c.exceedsLimit(err) {
+		return err
+	}
+	e := fault.From(err)
+	return e.WithKindAndMessage(e.Kind(), e.Message()+"; "+advice)
+}
+
+func (c *computation) result() (Result, error) {
 	if err := c.run(); err != nil {
 		return Result{}, err
 	}
@@ -42,7 +71,8 @@ func compute(request Request, tables Tables) (Result, error) {
 	f := newFinisher(c.request)
 	f.exact, f.before = c.exact, c.before
 	result, err := f.finish(c.kept, c.extent)
-	result.SamplesRead, result.Truncated, result.Warnings = c.samplesRead, c.truncated, c.warnings
+	result.SamplesRead, result.Truncated = c.samplesRead, c.truncated
+	result.IsEmpty = len(c.kept) == 0
 	return result, err
 }
 
@@ -59,7 +89,6 @@ type computation struct {
 	samplesRead int64
 	bytes       int64 // memory of the tables that kept comes from
 	truncated   bool
-	warnings    []string
 }
 
 // extent says how far all selected samples reach, also those of groups that the result omits.
@@ -96,6 +125,15 @@ func (c *computation) run() error {
 	if err := c.readHolds(); err != nil {
 		return err
 	}
+	if err := c.rejectSilentGroups(); err != nil {
+		return err
+	}
+	if c.request.Query.window.IsZero() { // A ranking takes the repeated value of a group without samples.
+		if err := c.readEarlier(); err != nil {
+			return err
+		}
+		return c.chooseGroups()
+	}
 	if err := c.chooseGroups(); err != nil {
 		return err
 	}
@@ -107,17 +145,7 @@ func (c *computation) read(q Query) (Table, error) {
 	c.Settle(0)
 	t, err := c.Read(q)
 	c.samplesRead += t.SamplesRead
-	c.warn(t.Warnings...)
 	return t, err
-}
-
-// warn adds the warnings that the result does not have yet.
-func (c *computation) warn(warnings ...string) {
-	for _, w := range warnings {
-		if !slices.Contains(c.warnings, w) {
-			c.warnings = append(c.warnings, w)
-		}
-	}
 }
 
 // Settle implements Tables. It adds the memory of c to that of an inner computation.
@@ -140,14 +168,14 @@ func (c *computation) rankWholeRange() error {
 		c.ranked = append(c.ranked, slices.Clone(g.Tags))
 	}
 	c.samplesRead += whole.samplesRead
-	c.truncated, c.warnings = whole.truncated, whole.warnings
+	c.truncated = whole.truncated
 	c.extent = whole.extent
 	c.extent.windows = metric.NoTime
 	c.bytes = int64(len(c.ranked)) * groupBytes
 	if len(c.ranked) == 0 {
 		return nil
 	}
-	if req.Fill != FillNone && req.needsSamples() && (req.beginsWithSamples() || req.endsWithSamples()) {
+	if req.Fill != FillNone && req.needsSamples() && (req.beginsWithSamples() || req.mayEndWithSamples()) {
 		all := req.Query.withDetail(0) // The filled windows span the samples of all groups.
 		all.groupBy = nil
 		t, err := c.read(all)
@@ -195,13 +223,10 @@ func samplesOf(groups []Group) (metric.Interval, error) {
 	return all, nil
 }
 
-// readHolds reads the time-weighted aggregations.
+// readHolds reads for how long values hold, and adds the groups that have only such a value.
 func (c *computation) readHolds() error {
-	if !c.request.IsTimeWeighted() {
+	if !c.request.needsHolds() {
 		return nil
-	}
-	if c.request.HoldLimit == 0 {
-		c.warn(warningNoHold)
 	}
 	q := c.request.holdsQuery()
 	t, err := c.read(q)
@@ -212,20 +237,17 @@ func (c *computation) readHolds() error {
 	if err != nil {
 		return err
 	}
+	c.kept = withHolds(c.kept, t.Groups)
+	c.bytes += q.groupsBytes(t.Groups)
+	if !c.request.IsTimeWeighted() {
+		return nil
+	}
 	samples = samples.Hull(c.extent.holds)
 	c.extent.holds = samples
 	if !samples.IsEmpty() { // A last sample at the start of a window gives that window no time.
 		last := max(samples.First(), samples.Last()-1)
 		c.extent.windows = c.extent.windows.Hull(metric.Between(q.window.Start(samples.First()), q.window.Start(last)))
 	}
-	cuts := q.cutsOf(t.Groups, samples)
-	held, err := q.closeHolds(t.Groups, samples)
-	if err != nil {
-		return err
-	}
-	c.kept = withHolds(c.kept, held)
-	c.bytes += q.groupsBytes(held)
-	c.warnOfCuts(cuts)
 	return nil
 }
 
@@ -294,13 +316,17 @@ func (c *computation) rank() error {
 	by := c.request
 	by.Aggregations = by.Aggregations[:1]
 	f := newFinisher(by)
-	f.exact, f.resultGroups = c.exact, c.kept
+	f.exact, f.before, f.resultGroups = c.exact, c.before, c.kept
 	values := make([]Value, 0, len(c.kept))
 	for r := newResultReader(f); r.NextGroup() && r.NextWindow(); {
 		if r.err != nil {
 			return r.err
 		}
-		values = append(values, r.Values[0])
+		value := r.Values[0]
+		if before := c.before[r.key]; before != nil && value.Aggregation.repeats() && r.held.micros > 0 {
+			value = before[0]
+		}
+		values = append(values, value)
 	}
 	c.kept = c.request.Ranking.rank(c.kept, values)
 	c.limit()

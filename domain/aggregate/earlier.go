@@ -1,17 +1,57 @@
 package aggregate
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// EarlierWindowsMax bounds the distinct windows before a range that FillPrevious computes. The newest take priority.
-// Last needs none.
+// EarlierWindowsMax bounds the distinct windows before a range that FillPrevious computes. Last needs none.
 const EarlierWindowsMax = 1000
+
+var errTooManyEarlierWindows = fault.Newf(fault.Unprocessable, ErrTooManyWindows.Code(),
+	"fill=previous would repeat more than %d different windows from before the range; select fewer groups, use wider "+
+		"windows or a shorter hold, or request only last", EarlierWindowsMax).WithDetail("limit", EarlierWindowsMax)
+
+// ErrSilentGroups rejects FillPrevious without a HoldLimit, if that decides which groups the result has.
+var ErrSilentGroups = fault.Field("hold",
+	"is missing, and fill=previous has found groups whose last sample is before the range", holdReadings)
+
+// rejectSilentGroups returns ErrSilentGroups if a group that is not kept would be with HoldForever.
+func (c *computation) rejectSilentGroups() error {
+	req := c.request
+	if !req.repeatsEarlier() || req.HoldLimit > 0 || len(req.Query.groupBy) == 0 || c.ranked != nil {
+		return nil
+	}
+	from := req.Query.span.From()
+	q := req.Query.WithoutWindows(DetailHolds | DetailLead).Within(calendar.Between(from, from+1)).narrowedBy(
+		[]metric.Matcher{
+			{Key: metric.TemporalityTag, Op: metric.MatchNoneOf, Values: []string{metric.TemporalityDelta}},
+		})
+	q.hold = Hold{Limit: HoldForever, Now: from + 1}
+	held, err := c.read(q)
+	if err != nil {
+		return c.advise(err, "without hold, fill=previous reads all series that have ended, so set hold to a limit "+
+			"above the sample interval, such as 15m")
+	}
+	for _, g := range held.Groups {
+		if _, isKept := findGroup(c.kept, g.Tags); isKept {
+			continue
+		}
+		if reader := readerOf(g.Timeline); reader.read(metric.TimestampMin, 0).micros > 0 {
+			return ErrSilentGroups
+		}
+	}
+	return nil
+}
+
+// repeatsEarlier reports whether the first windows may repeat values from before the range.
+func (req *Request) repeatsEarlier() bool {
+	return req.repeats() && !req.WithoutLead && !req.beginsWithSamples()
+}
 
 // readEarlier finds each group's values in its last non-empty window before the range, for FillPrevious.
 func (c *computation) readEarlier() error {
@@ -21,6 +61,9 @@ func (c *computation) readEarlier() error {
 	}
 	q := c.request.Query.OfGroups(awaited).Earlier()
 	q.detail = DetailEnds | DetailNewest
+	if limit := metric.Timestamp(c.request.HoldLimit); limit > 0 {
+		q.span, _ = q.span.Since(c.request.Query.span.From() - limit)
+	}
 	newest, err := c.read(q)
 	if err != nil {
 		return err
@@ -37,7 +80,7 @@ func (c *computation) readEarlier() error {
 			}
 		}
 		c.before[groupKey(g.Tags)] = values
-		start := c.request.Query.window.Start(last.At)
+		start := c.request.repeated.Start(last.At)
 		byWindow[start] = append(byWindow[start], g.Tags)
 	}
 	return c.computeEarlier(byWindow)
@@ -51,13 +94,12 @@ func (c *computation) computeEarlier(byWindow map[metric.Timestamp][][]string) e
 	if len(wanted) == 0 {
 		return nil
 	}
-	omitted := 0
-	for i, start := range slices.Backward(slices.Sorted(maps.Keys(byWindow))) {
-		if len(byWindow)-i > EarlierWindowsMax {
-			omitted += len(byWindow[start])
-			continue
-		}
+	if len(byWindow) > EarlierWindowsMax {
+		return errTooManyEarlierWindows
+	}
+	for _, start := range slices.Sorted(maps.Keys(byWindow)) {
 		q := c.request.Query.OfGroups(byWindow[start])
+		q.window = c.request.repeated
 		q.span = calendar.Between(max(start, metric.TimestampMin), min(q.window.End(start), q.span.From())-1)
 		result, err := Compute(Request{Query: q, Aggregations: wanted}, c)
 		if err != nil {
@@ -72,19 +114,13 @@ func (c *computation) computeEarlier(byWindow map[metric.Timestamp][][]string) e
 			}
 		}
 	}
-	if omitted > 0 {
-		c.warn(fmt.Sprintf("fill=previous looks up at most %d different windows before the "+
-			"range, so the %d groups with the oldest ones begin with null; select fewer groups, use wider windows, or "+
-			"request only last", EarlierWindowsMax, omitted))
-	}
 	return nil
 }
 
 // awaitedGroups returns the tags of the groups for which FillPrevious needs values from before the range.
 func (c *computation) awaitedGroups() (groups [][]string) {
 	req, q := &c.request, &c.request.Query
-	if req.Fill != FillPrevious || req.WithoutLead || q.window.IsZero() || req.beginsWithSamples() ||
-		!slices.ContainsFunc(req.Aggregations, Aggregation.repeats) {
+	if !req.repeatsEarlier() {
 		return nil
 	}
 	if len(q.groupBy) == 0 && len(c.kept) == 0 {
@@ -92,7 +128,7 @@ func (c *computation) awaitedGroups() (groups [][]string) {
 	}
 	first := q.window.Start(q.span.From())
 	for _, g := range c.kept {
-		if len(g.Cells) == 0 || g.Cells[0].Start > first {
+		if len(g.Cells) == 0 || (!q.window.IsZero() && g.Cells[0].Start > first) {
 			groups = append(groups, g.Tags)
 		}
 	}

@@ -15,6 +15,7 @@ type finisher struct {
 	now          metric.Timestamp
 	endsNow      bool
 	isWeighted   bool               // an aggregation is time-weighted
+	endsRepeats  bool               // FillPrevious repeats a value only while it holds
 	hasTimelines bool               // an aggregation is computed from timelines
 	exact        *quantiles         // the exact quantiles, if any were requested
 	exactIndexes []int              // for each aggregation, its index in exact
@@ -31,7 +32,8 @@ func newFinisher(req Request) *finisher {
 		query: req.Query, aggregations: req.Aggregations, fill: req.Fill, now: req.Now, endsNow: req.EndsNow,
 		isWeighted: req.IsTimeWeighted(), exactIndexes: make([]int, len(req.Aggregations)),
 	}
-	f.hasTimelines = f.isWeighted || slices.Contains(req.Aggregations, Rate)
+	f.endsRepeats = req.repeats() && req.HoldLimit > 0
+	f.hasTimelines = req.needsHolds() || slices.Contains(req.Aggregations, Rate)
 	place := 0
 	for i, fn := range req.Aggregations {
 		if _, is := fn.Quantile(); is {
@@ -71,7 +73,7 @@ func (f *finisher) finish(groups []Group, all extent) (Result, error) {
 	return result, nil
 }
 
-// coveredBy returns the time of the range, whose open ends are those of the samples for time-weighted aggregations.
+// coveredBy returns the time of the range, whose open start is that of the samples for time-weighted aggregations.
 func (f *finisher) coveredBy(samples metric.Interval) period {
 	covered := period{start: math.MinInt64, end: 2 * never}
 	switch from := f.query.span.From(); {
@@ -80,11 +82,8 @@ func (f *finisher) coveredBy(samples metric.Interval) period {
 	case !samples.IsEmpty():
 		covered.start = samples.First()
 	}
-	switch to := f.query.span.To(); {
-	case to != metric.TimestampMax:
+	if f.query.span.To() != metric.TimestampMax {
 		covered.end = f.query.rangeEnd()
-	case !samples.IsEmpty() && !f.endsNow:
-		covered.end = samples.Last()
 	}
 	return covered
 }

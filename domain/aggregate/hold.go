@@ -1,17 +1,13 @@
 package aggregate
 
 import (
-	"cmp"
 	"math"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
-	// HoldAfterLast is how long the last value of a series holds, unless a query has a limit.
-	HoldAfterLast = 24 * time.Hour
 	// HoldForever is the limit, in microseconds, that no value reaches.
 	HoldForever = int64(metric.TimestampMax - metric.TimestampMin)
 
@@ -21,24 +17,23 @@ const (
 
 // ErrDeltaNotHeld rejects the time-weighted aggregations of a delta series.
 var ErrDeltaNotHeld = fault.New(fault.Unprocessable, "delta_series",
-	"time_avg, integral and duration need values that hold until the next sample, but the samples of a delta series "+
-		"are increments; use sum or rate, or select only the other series")
+	"time_avg, integral, duration and hold need values that last until the next sample, but the samples of a delta "+
+		"series are increments; use sum or rate, or select only the other series")
 
-// warningNoHold says what a request without a limit has assumed.
-const warningNoHold = "without hold, a value holds across any gap, and for a day after the last sample of its " +
-	"series; if silence means gone, set a limit above the sample interval, such as hold=15m; if it means unchanged, " +
-	"set hold=forever, which also counts series that were replaced"
+// holdReadings names the two meanings of silence. The API, SQL and the command line spell hold in different ways.
+const holdReadings = "a limit above the sample interval, such as 15m, if a silent series is gone, like a machine " +
+	"that is switched off; or forever if it is unchanged, like seats that are recorded when they change"
+
+// ErrNoHold rejects time-weighted aggregations without a Hold.Limit.
+var ErrNoHold = fault.Field("hold", "is missing", holdReadings)
 
 // Hold says how long values and speeds hold, for a query that HasTimeline. They always end with the next sample or
 // stale marker of their series.
 type Hold struct {
-	// Limit bounds the time of every value, in microseconds. If it is 0, only the last value of a series is bounded, by
-	// HoldAfterLast.
+	// Limit bounds the time of every value, in microseconds. It is positive if the query HasHolds, and otherwise 0.
 	Limit int64
 	// Now bounds the last value or speed of a series.
 	Now metric.Timestamp
-	// EndsWithSamples lets a range with an open end end at the last selected sample.
-	EndsWithSamples bool
 	// Lookback is how long before Now the last sample of a counter may lie, in microseconds, if the range has none.
 	Lookback int64
 }
@@ -46,11 +41,6 @@ type Hold struct {
 func (h Hold) isValid() bool {
 	return min(h.Limit, h.Lookback) >= 0 && max(h.Limit, h.Lookback) <= HoldForever &&
 		metric.AllTime.Contains(int64(h.Now))
-}
-
-// afterLast returns how long the last value of a series holds.
-func (h Hold) afterLast() metric.Timestamp {
-	return metric.Timestamp(cmp.Or(h.Limit, HoldAfterLast.Microseconds()))
 }
 
 // HasHolds reports whether q requests the time for which values hold, instead of partials of samples. Its groups then

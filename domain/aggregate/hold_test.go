@@ -69,7 +69,11 @@ func between(t *testing.T, from, until, width int64, aggregations string) aggreg
 	if err != nil {
 		t.Fatal(err)
 	}
-	return aggregate.Request{Query: mustQuery(t, spec), Aggregations: parsed, Now: metric.Timestamp(10_000 * hour)}
+	req := aggregate.Request{Query: mustQuery(t, spec), Aggregations: parsed, Now: metric.Timestamp(10_000 * hour)}
+	if req.IsTimeWeighted() {
+		req.HoldLimit = aggregate.HoldForever
+	}
+	return req
 }
 
 func TestHowLongValuesHold(t *testing.T) {
@@ -81,25 +85,25 @@ func TestHowLongValuesHold(t *testing.T) {
 	}
 	days := between(t, 0, 72, 24, "time_avg,duration")
 	dead := hourly(t, "a", 12, 100)
-	f("a day after the last sample", days, dead, "100,43200 100,43200")
 	f("until the next sample", days, hourly(t, "a", -500, 7, 500, 9), "7,86400 7,86400 7,86400")
 	f("until a stale marker", days, hourly(t, "a", -1, 7, 6, metric.StaleMarker, 60, 9), "7,21600 9,43200")
 	f("until NaN", days, hourly(t, "a", 0, 7, 6, metric.NaN, 60, 9), "7,21600 9,43200")
-	f("the last of equal timestamps", days, hourly(t, "a", 0, 1, 0, 2), "2,86400")
+	f("the last of equal timestamps", days, hourly(t, "a", 0, 1, 0, 2), "2,86400 2,86400 2,86400")
 
-	forever, short, today := days, days, days
-	forever.HoldLimit, short.HoldLimit, today.Now = aggregate.HoldForever, 15*minute, metric.Timestamp(18*hour)
-	f("forever", forever, dead, "100,43200 100,86400 100,86400")
+	short, today := days, days
+	short.HoldLimit, today.Now = 15*minute, metric.Timestamp(18*hour)
+	f("forever", days, dead, "100,43200 100,86400 100,86400")
 	f("a limit for every value", short, hourly(t, "a", 0, 1, 12, 3, 100, 5), "2,1800")
 	f("never beyond now", today, dead, "100,21600!")
 
 	open := days
 	open.Query = open.Query.Within(calendar.AllTime())
-	f("up to the last sample", open, hourly(t, "a", 6, 1, 30, 2, 36, 0), "1,64800! 1.5,43200!")
+	open.Now = metric.Timestamp(60 * hour)
+	f("without to, up to now", open, hourly(t, "a", 6, 1, 30, 2, 36, 0), "1,64800! 0.75,86400 0,43200!")
 
 	since, steady := today, hourly(t, "a", 0, 7, 30, 9)
-	since.Query, since.EndsNow = since.Query.Within(mustRange(t, 0, metric.TimestampMax)), true
-	f("from a relative time up to now", since, steady, "7,64800!")
+	since.Query = since.Query.Within(mustRange(t, 0, metric.TimestampMax))
+	f("from the past up to now", since, steady, "7,64800!")
 	since.Now = 0
 	f("from now into the future", since, steady, "7,86400! 7,21600!")
 
@@ -109,61 +113,12 @@ func TestHowLongValuesHold(t *testing.T) {
 	}
 }
 
-func TestOnlyRequestsWithoutHoldAreWarned(t *testing.T) {
-	req := between(t, 0, 72, 24, "integral,duration")
-	req.Ranking = &aggregate.Ranking{Count: 1}
-	for limit, want := range map[int64]int{0: 1, minute: 0, aggregate.HoldForever: 0} {
-		req.HoldLimit = limit
-		if result, err := search(req, hourly(t, "a", 1, 7)); err != nil || len(result.Warnings) != want {
-			t.Errorf("hold of %d µs: %v with the warnings %q, want %d", limit, err, result.Warnings, want)
-		}
+func TestTimeWeightedValuesNeedHold(t *testing.T) {
+	req := between(t, 0, 72, 24, "max,integral")
+	req.HoldLimit = 0
+	if _, err := search(req, hourly(t, "a", 1, 7)); !errors.Is(err, aggregate.ErrNoHold) {
+		t.Errorf("%v, want %v", err, aggregate.ErrNoHold)
 	}
-}
-
-func TestOpenEndIsWarnedOf(t *testing.T) {
-	const now = 24 * 3600
-	open := func(width int64, aggregations string) aggregate.Request {
-		req := between(t, 0, 24, width, aggregations)
-		req.Query = req.Query.Within(mustRange(t, 0, metric.TimestampMax))
-		req.Now, req.HoldLimit = metric.Timestamp(now*second), aggregate.HoldForever
-		return req
-	}
-	f := func(name string, req aggregate.Request, one trace, want bool) {
-		t.Helper()
-		result, err := search(req, one)
-		if got := strings.Contains(fmt.Sprint(result.Warnings), "to=now"); got != want || err != nil {
-			t.Errorf("%s: %q (%v), want a warning: %v", name, result.Warnings, err, want)
-		}
-	}
-	uptime, energy, stopped := open(0, "time_avg"), open(0, "count,integral"), hourly(t, "a", -76, 1, 6, 0)
-	f("a stopped pump", uptime, stopped, true)
-	f("its missing hours", open(1, "time_avg"), stopped, true)
-	f("one that has just stopped", uptime, hourly(t, "a", 1, 1, 9, 0, 11, 1, 23.5, 0), true)
-	f("one on a timer", uptime, hourly(t, "a", -23, 1, -11, 0, 1, 1, 13, 0), true)
-	f("no sample in the range", uptime, hourly(t, "a", -76, 1), true)
-	f("a regular sender that is overdue", energy, ticking(t, "a", -now, now/2, 600), true)
-
-	f("the same integral", energy, stopped, false)
-	f("the same average", uptime, hourly(t, "a", -76, 1, 6, 1), false)
-	f("a stale marker", uptime, hourly(t, "a", -76, 1, 6, 0, 7, metric.StaleMarker), false)
-	f("a late batch", energy, ticking(t, "a", now-600, now-310, 1), false)
-	for _, interval := range []int64{600, 3600} {
-		f("a regular sender", energy, ticking(t, "a", -5*now, now-interval-60, interval), false)
-	}
-	sampled := energy
-	sampled.HoldLimit = 48 * hour
-	f("a daily sender", sampled, ticking(t, "a", -5*now, now/2, now), false)
-	f("one that has missed a sample", sampled, hourly(t, "a", 22.75, 1, 23, 2, 23.5, 3, 23.75, 4), false)
-	f("a heater that reports on change", sampled, hourly(t, "a", 1, 0, 9, 2000), true)
-	week := uptime
-	week.HoldLimit = 7 * 24 * hour
-	f("a timer that holds for a week", week, hourly(t, "a", -23, 1, -11, 0, 1, 1, 13, 0), true)
-	week.Aggregations = energy.Aggregations
-	f("a daily sender that holds for a week", week, ticking(t, "a", -5*now, now/2, now), false)
-	expired, relative := uptime, uptime
-	expired.HoldLimit, relative.EndsNow = hour, true
-	f("a value that has expired", expired, stopped, false)
-	f("a range up to now", relative, stopped, false)
 }
 
 func TestDeltaSeriesDoNotHold(t *testing.T) {
@@ -207,20 +162,23 @@ func TestPreviousForgetsNobody(t *testing.T) {
 	for i := range aggregate.EarlierWindowsMax + over {
 		valves = append(valves, hourly(t, strconv.Itoa(i), float64(-1-i), 1, 1, 0))
 	}
-	for aggregations, lacking := range map[string]int{"last": 0, "max,last": over} {
+	for aggregations, want := range map[string]error{"last": nil, "max,last": aggregate.ErrTooManyWindows} {
 		req := between(t, 0, 2, 1, aggregations)
 		spec := aggregate.QuerySpec{Range: req.Query.Range(), Window: req.Query.Window(), GroupBy: []string{"host"}}
 		req.Query, req.Fill = mustQuery(t, spec), aggregate.FillPrevious
 		result, err := search(req, valves...)
+		if !errors.Is(err, want) {
+			t.Fatalf("%s: %v, want %v", aggregations, err, want)
+		}
 		if err != nil {
-			t.Fatal(err)
+			continue
 		}
 		open := 0
 		for r := result.Read(); r.NextGroup() && r.NextWindow(); {
 			open += int(r.Values[0].Number)
 		}
-		if open != len(valves)-lacking || len(result.Warnings) != min(1, lacking) {
-			t.Errorf("%s: %d of %d are open, with the warnings %q", aggregations, open, len(valves), result.Warnings)
+		if open != len(valves) {
+			t.Errorf("%s: %d of %d are open", aggregations, open, len(valves))
 		}
 	}
 }

@@ -1,8 +1,6 @@
 package aggregate
 
 import (
-	"cmp"
-
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -36,7 +34,7 @@ func (f *holdFold) addInWindow(times []int64, values []float64) (n int) {
 	if first < f.window.start || first >= f.window.end {
 		f.window.start, f.window.end = q.window.Bounds(first)
 	}
-	end, limit := int64(f.window.end), cmp.Or(q.hold.Limit, HoldForever)
+	end, limit := int64(f.window.end), q.hold.Limit
 	var area Compensated
 	var passing int64
 	for n = 1; n < len(times) && times[n] <= end && isFinite(values[n]); n++ {
@@ -84,16 +82,7 @@ func (f *holdFold) end() {
 		t.addSegment(q.heldSegment(h.Last, h.Stale))
 		return
 	}
-	s := q.heldSegment(h.Last, min(h.Stale, h.Last.At+q.hold.afterLast(), q.hold.Now))
-	if q.hold.EndsWithSamples && s.end > s.start && s.end > t.Samples.Last() {
-		t.addTail(Tail{At: s.start, Reach: s.end, Value: s.value})
-		return
-	}
-	t.addAfterLast(s)
-}
-
-// addAfterLast adds a segment that lies after the last sample of its series.
-func (t timelineBuilder) addAfterLast(s segment) {
+	s := q.heldSegment(h.Last, min(h.Stale, q.hold.Now))
 	t.addSegment(s)
 	if s.passes && s.end > s.start {
 		t.Held.add(float64(s.end-s.start), 0)
@@ -102,28 +91,7 @@ func (t timelineBuilder) addAfterLast(s segment) {
 
 // heldSegment returns the part of the range in which the value of a sample holds, at most until a time.
 func (q *Query) heldSegment(p Point, until metric.Timestamp) segment {
-	if q.hold.Limit > 0 {
-		until = min(until, p.At+metric.Timestamp(q.hold.Limit))
-	}
+	until = min(until, p.At+metric.Timestamp(q.hold.Limit))
 	inside := period{start: max(p.At, q.span.From()), end: min(until, q.rangeEnd())}
 	return segment{period: inside, value: p.Value, passes: q.where.Passes(p.Value)}
-}
-
-// closeHolds adds the tails of the merged timelines, up to the last selected sample, and returns the groups that then
-// have a value or a sample in the range. samples is the hull of the Samples of all selected groups.
-func (q Query) closeHolds(groups []Group, samples metric.Interval) ([]Group, error) {
-	b := NewBuilder(q)
-	kept := groups[:0]
-	for _, g := range groups {
-		t := timelineBuilder{Timeline: g.Timeline, b: b}
-		for _, tail := range t.Tails {
-			t.addAfterLast(q.heldSegment(Point{At: tail.At, Value: tail.Value}, min(tail.Reach, samples.Last())))
-		}
-		t.Tails = nil
-		t.sort()
-		if !t.isEmpty() {
-			kept = append(kept, g)
-		}
-	}
-	return kept, b.err
 }

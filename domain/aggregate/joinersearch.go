@@ -36,7 +36,7 @@ func (j *Joiner) FindLeads(in Surroundings) error {
 }
 
 // FindNeighbours finds the steps out of the range, and those across all of it, for a query that HasNeighbours. It
-// follows FindLeads. After an error of the surroundings, Table lacks only such steps.
+// follows FindLeads.
 func (j *Joiner) FindNeighbours(in Surroundings) error {
 	if err := j.findLater(in); err != nil {
 		return err
@@ -77,14 +77,14 @@ func (j *Joiner) leadsQuery() Query {
 // leadQuery returns the query for the leads that are still missing, or false if none is needed. It is not for leads
 // that activeQuery finds.
 func (j *Joiner) leadQuery() (Query, bool) {
-	return j.leadQueryFor(func(s *joined) bool { return s.Holding != nil || j.isSampled(s) })
+	return j.leadQueryFor(j.isSampled)
 }
 
 // gapQuery is leadQuery for the counters without a sample in the range, which only a rate needs.
 func (j *Joiner) gapQuery() (Query, bool) {
 	_, mayContinue := j.builder.query.Later()
 	return j.leadQueryFor(func(s *joined) bool {
-		return s.Holding == nil && !j.isSampled(s) && (mayContinue || !s.IsEmpty) && j.isInResult(s.Series)
+		return !j.isSampled(s) && (mayContinue || !s.IsEmpty) && j.isInResult(s.Series)
 	})
 }
 
@@ -103,7 +103,7 @@ func (j *Joiner) isInResult(series metric.Series) bool {
 }
 
 func (j *Joiner) leadQueryFor(needs func(*joined) bool) (Query, bool) {
-	if q := j.builder.query; !q.NeedsLead() || q.hold.Limit > 0 {
+	if q := j.builder.query; !q.NeedsLead() || q.HasHolds() {
 		return Query{}, false
 	}
 	lacking := slices.DeleteFunc(slices.Clone(j.order), func(s *joined) bool { return s.led || !needs(s) })
@@ -166,7 +166,7 @@ func (j *Joiner) addActive(t Table) error {
 // needless if the last table has had such edges; see Holding.Continues and Sequel.
 func (j *Joiner) laterQuery() (Query, bool) {
 	q, needed := j.builder.query.Later()
-	if q.hold.Limit > 0 { // The joiner has all series that can count.
+	if j.builder.query.HasHolds() { // The joiner has all series that can count.
 		if len(j.order) == 0 {
 			return Query{}, false
 		}
@@ -180,8 +180,7 @@ func (j *Joiner) addLater(t Table) error {
 	for _, e := range t.Edges {
 		switch q := &j.builder.query; {
 		case q.HasHolds():
-			// Without a limit, a value of any age may hold through the range.
-			if q.hold.Limit == 0 || j.series[e.Series.Key()] != nil {
+			if j.series[e.Series.Key()] != nil {
 				s, _ := j.seriesOf(Edge{Series: e.Series, Holding: new(noHolding)})
 				s.Holding.Continues = true
 			}

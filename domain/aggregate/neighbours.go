@@ -16,7 +16,7 @@ func (q Query) ActiveFrom() metric.Timestamp {
 	from := q.span.From()
 	switch {
 	case q.HasHolds() && !q.OnlyNewest():
-		from -= q.hold.afterLast()
+		from -= metric.Timestamp(q.hold.Limit)
 	case q.HasNeighbours() && q.NeedsLead():
 		from = min(from, q.hold.Now-metric.Timestamp(q.hold.Lookback))
 	}
@@ -25,7 +25,7 @@ func (q Query) ActiveFrom() metric.Timestamp {
 
 // LeadsFrom returns the time before which no lead is needed.
 func (q Query) LeadsFrom() metric.Timestamp {
-	if q.HasHolds() && q.hold.Limit > 0 {
+	if q.HasHolds() {
 		return q.ActiveFrom()
 	}
 	return metric.TimestampMin

@@ -86,6 +86,9 @@ func NewQuery(spec QuerySpec) (Query, error) {
 		return Query{}, fault.Field(fieldDetail, "is unknown or does not go with narrowing",
 			"details that this release knows")
 	}
+	if spec.Detail&DetailHolds != 0 && spec.Hold.Limit == 0 {
+		return Query{}, ErrNoHold
+	}
 	q := Query{
 		metric: spec.Metric, matchers: spec.Matchers, span: spec.Range, window: spec.Window,
 		groupBy: slices.Clone(spec.GroupBy), where: spec.Where, detail: spec.Detail, narrowing: spec.Narrowing,

@@ -64,7 +64,7 @@ func (c *computation) rankFewGroups() (isDone bool, _ error) {
 // read the samples a second time. Rollups rank at little cost, and timelines and quantiles have no such partials.
 func (req *Request) ranksByPartialsOfSamples() bool {
 	_, byQuantile := req.Aggregations[0].Quantile()
-	if byQuantile || req.IsTimeWeighted() || slices.Contains(req.Aggregations, Rate) {
+	if byQuantile || req.repeats() || req.IsTimeWeighted() || slices.Contains(req.Aggregations, Rate) {
 		return false
 	}
 	return DetailOf(req.Aggregations[:1]) != 0 || !req.Query.where.IsZero()

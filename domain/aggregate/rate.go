@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,14 +19,6 @@ const (
 	// lookbackFloor is the Hold.Lookback of the first round, which covers the reach of hourly series.
 	lookbackFloor = 2 * time.Hour
 )
-
-// warningNoLookback explains a rate whose second round has exceeded a limit.
-const warningNoLookback = "rate omits series that have been silent for over two hours and have no sample in the " +
-	"range, because they exceed a limit; select fewer series, or use a longer range"
-
-// warningNoCrossed explains a filled rate without the groups of Query.keepsCrossed.
-const warningNoCrossed = "rate omits the groups that have samples before and after the range but none in it, " +
-	"because they exceed a limit; select fewer groups, or use wider windows"
 
 // IsRecent reports whether a time is less than four minutes before now, or later.
 func (h Hold) IsRecent(at metric.Timestamp) bool { return int64(h.Now-at) < recentMax.Microseconds() }
@@ -72,12 +63,9 @@ func (c *computation) readSparseTails(q Query) error {
 		return nil
 	}
 	found, err := c.read(wider.OfGroups(sparse))
-	if c.IsTooLarge(err) || fault.KindOf(err) == fault.Unprocessable {
-		c.warn(warningNoLookback)
-		return nil
-	}
 	if err != nil {
-		return err
+		return c.advise(err, "rate also reads the series that have been silent for over two hours, so select fewer "+
+			"series, or use a range that includes their last samples")
 	}
 	for _, g := range c.kept {
 		if more, ok := findGroup(found.Groups, g.Tags); ok {

@@ -1,9 +1,11 @@
 package aggregate_test
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -50,8 +52,8 @@ func TestLawsOfRates(t *testing.T) {
 		withIdle := append(slices.Clone(all), spanning(r, len(all), 0))
 		growth := func(req aggregate.Request, of []trace) (total float64) {
 			result, _, err := execute(r, req, &of, func() {})
-			if err != nil || result.Warnings != nil {
-				r.Fatal(err, result.Warnings)
+			if err != nil {
+				r.Fatal(err)
 			}
 			for read := result.Read(); read.NextGroup(); {
 				for read.NextWindow() {
@@ -97,21 +99,19 @@ func TestRateOfSingleSeries(t *testing.T) {
 	f("the last run of a nightly job", "1", hourly(t, "a", -24, 0, -23.75, day, 0, day, 0.25, 2*day))
 }
 
-func TestCrossedGroupsYieldToTheLimit(t *testing.T) {
+func TestCrossedGroupsAreNeverOmitted(t *testing.T) {
 	const windows = 5000
 	const fitting = aggregate.CellsMax / windows
 	all := []trace{hourly(t, "online", 0, 0, 1, 3600)}
 	for i := range fitting {
 		all = append(all, hourly(t, strconv.Itoa(i), -1, 0, windows, 1))
 	}
-	f := func(of []trace, groups, warnings int) {
-		t.Helper()
-		result, err := search(filledRates(t, 0, windows, 1, "host"), of...)
-		if err != nil || result.GroupCount != groups || len(result.Warnings) != warnings {
-			t.Errorf("%d groups with %q (%v), want %d with %d warnings",
-				result.GroupCount, result.Warnings, err, groups, warnings)
-		}
+	req := filledRates(t, 0, windows, 1, "host")
+	if result, err := search(req, all[:fitting]...); err != nil || result.GroupCount != fitting {
+		t.Errorf("%d groups (%v), want %d", result.GroupCount, err, fitting)
 	}
-	f(all[:fitting], fitting, 0)
-	f(all, 1, 1)
+	if _, err := search(req, all...); !errors.Is(err, aggregate.ErrTooManyCells) ||
+		!strings.Contains(err.Error(), "omit fill") {
+		t.Errorf("beyond the limit: %v, want advice on fill", err)
+	}
 }

@@ -16,22 +16,34 @@ type Request struct {
 	Limit        int      // maximum number of groups in the result; 0: all
 	// Now is the time of the request. Neither a rate nor a series' last value reaches beyond it.
 	Now metric.Timestamp
-	// EndsNow lets a range with an open end reach Now, in filled windows unless that exceeds a limit. Held values
-	// end there, unless the range begins there. Otherwise it ends with the last sample.
+	// EndsNow lets the filled windows of a range with an open end reach Now, unless that exceeds a limit. Otherwise
+	// they end with the last sample. Time-weighted aggregations imply it.
 	EndsNow bool
-	// HoldLimit is Hold.Limit for time-weighted aggregations.
+	// HoldLimit is Hold.Limit. Time-weighted aggregations require it. With FillPrevious, it bounds the age of what is
+	// repeated.
 	HoldLimit int64
+	// RejectsHistograms asks for an error in place of an empty result, if the range has native histograms.
+	RejectsHistograms bool
 	// WithoutLead omits the step that leads into the range, for nodes of release 03c388b, which do not support
 	// DetailLead.
 	WithoutLead bool
-	// Unknown has the details that a node of an older release has rejected. Without DetailNeighbours, Rate extends
-	// series to both ends of the range instead. Without DetailRates as well, it is computed from Steps alone.
-	Unknown Detail
+
+	// repeated is the window whose values FillPrevious repeats, or zero if it repeats none. Compute sets it, and a
+	// ranking keeps it in its request without windows.
+	repeated calendar.Window
 }
 
 // IsTimeWeighted reports whether one of the aggregations is.
 func (req *Request) IsTimeWeighted() bool {
 	return slices.ContainsFunc(req.Aggregations, Aggregation.IsTimeWeighted)
+}
+
+// repeats reports whether empty windows repeat the values of earlier ones.
+func (req *Request) repeats() bool { return !req.repeated.IsZero() }
+
+// needsHolds reports whether the result depends on the time for which values hold.
+func (req *Request) needsHolds() bool {
+	return req.IsTimeWeighted() || (req.repeats() && req.HoldLimit > 0)
 }
 
 // needsSamples reports whether one of the aggregations is computed from the partials of samples.
@@ -47,7 +59,7 @@ func (req *Request) fillsPastRates() bool {
 
 // samplesQuery returns the query for the partials of samples.
 func (req *Request) samplesQuery() Query {
-	detail := DetailOf(req.Aggregations) &^ req.Unknown
+	detail := DetailOf(req.Aggregations)
 	if req.WithoutLead {
 		detail &^= DetailLead
 	}
@@ -58,10 +70,10 @@ func (req *Request) samplesQuery() Query {
 	return q
 }
 
-// holdsQuery returns the query for the time-weighted aggregations.
+// holdsQuery returns the query for the time for which values hold.
 func (req *Request) holdsQuery() Query {
 	q := req.Query.withDetail(DetailHolds | DetailLead)
-	q.hold = Hold{Limit: req.HoldLimit, Now: req.Now, EndsWithSamples: req.endsWithSamples()}
+	q.hold = Hold{Limit: req.HoldLimit, Now: req.Now}
 	q.span = calendar.Between(q.span.From(), req.heldUntil())
 	return q
 }
@@ -85,8 +97,9 @@ func (req *Request) heldUntil() metric.Timestamp {
 
 func (req *Request) beginsWithSamples() bool { return req.Query.span.From() == metric.TimestampMin }
 
-func (req *Request) endsWithSamples() bool {
-	return req.Query.span.To() == metric.TimestampMax && !req.EndsNow
+// mayEndWithSamples reports whether the filled windows of a ranking must reach the last sample of all groups.
+func (req *Request) mayEndWithSamples() bool {
+	return req.Query.span.To() == metric.TimestampMax && (!req.EndsNow || req.IsTimeWeighted())
 }
 
 // whole returns the request that ranks the groups of req by the whole range. It also finds the extent that rates

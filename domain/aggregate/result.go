@@ -43,10 +43,10 @@ type Result struct {
 	WindowsMost int   // the largest number of windows in a group
 	SamplesRead int64 // raw samples read, excluding those in rollups
 	Truncated   bool  // the request's Limit has omitted groups
+	IsEmpty     bool  // no group has a sample or a value in the range
 	// HeldShare is the share of the Duration of all groups that lies after series' last samples. It is nil unless an
 	// aggregation is time-weighted.
 	HeldShare *float64
-	Warnings  []string // what the result lacks, for people
 
 	finisher *finisher
 	release  func()

@@ -75,7 +75,10 @@ func (r *ResultReader) NextWindow() bool {
 	if r.cell < len(r.group.Cells) {
 		sampled = r.group.Cells[r.cell].Start
 	}
-	start := min(sampled, r.holds.nextCovered(r.End))
+	start := sampled
+	if r.isWeighted {
+		start = min(start, r.holds.nextCovered(r.End))
+	}
 	if r.fills() && r.next <= r.last {
 		start = min(start, r.next)
 	}
@@ -169,7 +172,8 @@ func (r *ResultReader) checked(v Value, err error) Value {
 	return v
 }
 
-// evaluateTimelines sets the rate and the time-weighted values of a window.
+// evaluateTimelines sets the rate and the time-weighted values of a window, and removes the repeated values that no
+// longer hold.
 func (r *ResultReader) evaluateTimelines(w period, hasSamples bool) {
 	r.held = r.holds.read(w.start, w.end-w.start)
 	for i, fn := range r.aggregations {
@@ -182,6 +186,8 @@ func (r *ResultReader) evaluateTimelines(w period, hasSamples bool) {
 			}
 		case r.isFromTimeline(fn):
 			r.Values[i] = r.checked(r.rate(i, w, hasSamples))
+		case r.endsRepeats && !hasSamples && fn.repeats() && r.held.micros == 0:
+			r.Values[i], r.filling = Value{Aggregation: fn, Null: true}, false
 		}
 	}
 }

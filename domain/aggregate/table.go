@@ -33,8 +33,6 @@ type Table struct {
 	Edges       []Edge // only with DetailEdges; in no particular order
 	// HasNewSeries says that a selected counter has just begun; see Hold.IsRecent. Only with DetailNeighbours.
 	HasNewSeries bool
-	// Warnings say what the gateway could not read from the archive. Tables of nodes have none.
-	Warnings []string
 }
 
 // Builder collects partials into a Table. It is not safe for concurrent use.

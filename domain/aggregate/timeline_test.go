@@ -64,7 +64,7 @@ var (
 			}).Draw(r, "aggregations"),
 			Fill: rapid.SampledFrom([]aggregate.Fill{aggregate.FillNone, aggregate.FillNull}).Draw(r, "fill"),
 			Now:  metric.Timestamp(anyInstant.Draw(r, "now")), EndsNow: from != nil && rapid.Bool().Draw(r, "relative"),
-			HoldLimit: rapid.SampledFrom([]int64{0, 0, 4 * hour, aggregate.HoldForever}).Draw(r, "hold"),
+			HoldLimit: rapid.SampledFrom([]int64{4 * hour, 24 * hour, aggregate.HoldForever}).Draw(r, "hold"),
 		}
 	})
 )
@@ -88,7 +88,7 @@ func definitionOf(req aggregate.Request, all []trace) overtime.Query {
 	from, to := req.Query.Range().From(), req.Query.Range().To()
 	return overtime.Query{
 		From: int64(from), To: int64(to), OpenFrom: from == metric.TimestampMin, OpenTo: to == metric.TimestampMax,
-		Now: int64(req.Now), EndsNow: req.EndsNow, Hold: req.HoldLimit, Passes: req.Query.Where().Passes,
+		Now: int64(req.Now), Hold: req.HoldLimit, Passes: req.Query.Where().Passes,
 		Selected: seriesIn(all, nil), Fills: req.Fill != aggregate.FillNone,
 	}
 }

@@ -105,8 +105,12 @@ func (m queryMaker) aggregation() string {
 	if !m.isClockBehind {
 		aggregations = append(aggregations, "increase,rate,delta", "integral,duration")
 	}
+	where, agg, hold := m.oneOf("", "", "value>40"), m.oneOf(aggregations...), ""
+	if agg == "integral,duration" || (fill == "previous" && group != "") {
+		hold = "2d"
+	}
 	return parameters("window", window, "timezone", zone, "fill", fill, "group_by", group, "top", top,
-		"where", m.oneOf("", "", "value>40"), "agg", m.oneOf(aggregations...))
+		"where", where, "agg", agg, "hold", hold)
 }
 
 func (m queryMaker) promQL(name string) string {

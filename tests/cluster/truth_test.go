@@ -308,7 +308,7 @@ func (w *truth) speedIn(c truthCell) (speed, tolerance float64) {
 func (w *truth) compareDevices(place string) int {
 	w.t.Helper()
 	q, threshold := w.query("power", "integral,duration,time_avg"), []float64{0, 1000}[w.IntN(2)]
-	q.params = append(q.params, "where", fmt.Sprint("value>", threshold))
+	q.params = append(q.params, "where", fmt.Sprint("value>", threshold), "hold", "forever")
 	if q.from.Second() == 0 && q.to.Second() == 59 && q.width%time.Minute == 0 && q.offset%time.Minute == 0 {
 		q.to = q.to.Add(time.Second) // Such a range includes all of its last second.
 	}

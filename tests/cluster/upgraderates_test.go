@@ -37,21 +37,15 @@ func TestUpgradeKeepsRates(t *testing.T) {
 		must(t, err)
 		next.Binary = nodetest.Binary()
 		must(t, next.Restart(t.Context()))
-		for i, n := range f.Nodes {
-			for to, isShort := range map[string]bool{"2025-10-23T10:15Z": true, "2025-10-23T14:00Z": false} {
-				var got struct {
-					Aggregations node.Aggregations
-					Warnings     []string
-				}
+		for _, n := range f.Nodes {
+			for _, to := range []string{"2025-10-23T10:15Z", "2025-10-23T14:00Z"} {
+				var got struct{ Aggregations node.Aggregations }
 				must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error { // until shards have leaders
 					return n.Client.Get(ctx, "/aggregate", &got, "metric", "wh", "agg", "rate,duration",
 						"hold", "2h", "from", "2025-10-23T10:00Z", "to", to)
 				}))
-				rate, isWarned := *got.Aggregations["rate"], len(got.Warnings) > 0
-				t.Logf("%d replaced, %s up to %s: %v %q", replaced+1, n.Name, to, rate, got.Warnings)
-				mayFallBack := i <= replaced && replaced < len(f.Nodes)-1
-				if (isWarned && !mayFallBack) || (math.Abs(rate-meters) > 1e-9 && !(isWarned && isShort)) {
-					t.Errorf("want %d, and a warning only from a new node beside an old one", meters)
+				if rate := *got.Aggregations["rate"]; math.Abs(rate-meters) > 1e-9 {
+					t.Errorf("%d replaced, %s up to %s: %v, want %d", replaced+1, n.Name, to, rate, meters)
 				}
 			}
 		}

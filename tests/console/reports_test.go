@@ -174,7 +174,7 @@ func everyAggregationIsTranslated(t *testing.T, u *user) {
 	t.Helper()
 	for _, name := range aggregate.AggregationNames() {
 		for _, mode := range []string{"promql", "sql"} {
-			chart := u.draw(threeDays+"metric=heat&agg="+name, mode)
+			chart := u.draw(threeDays+"metric=heat&hold=1d&agg="+name, mode)
 			isWeighted := name == "time_avg" || name == "integral" || name == "duration"
 			admits := strings.Contains(strings.Join(chart.Warnings, " "), "has no equivalent of "+name)
 			if len(chart.Values) == 0 || admits != (isWeighted && mode == "promql") {
@@ -186,14 +186,14 @@ func everyAggregationIsTranslated(t *testing.T, u *user) {
 
 // timeWeighted uses the customer whose only sample is 10, at the start of October 26.
 func timeWeighted(u *user, p *node.Process) {
-	u.wantCSV(threeDays+"metric=heat&agg=duration", fmt.Sprintf(dayRows, 2*86400, 2*90000, 2*86400))
+	u.wantCSV(threeDays+"metric=heat&agg=duration&hold=2d", fmt.Sprintf(dayRows, 2*86400, 2*90000, 2*86400))
 	u.wantCSV(threeDays+"metric=heat&agg=time_avg&hold=forever", fmt.Sprintf(dayRows, 20, 35, 20))
 	u.wantText(warningsText, "")
 
 	const question = "What does it mean when a series is silent?"
 	const total = threeDays + "metric=usage&filter=customer%3Dc10&agg=integral&view=table"
 	u.visit("#/explore?" + total)
-	u.see("864,000", "Without Hold, a value holds", "set Hold to forever", question)
+	u.see("set Hold to forever", "Gone: set a limit", question)
 	u.click("Gone: set a limit")
 	u.wantText("document.activeElement.name", "hold")
 	u.press(kb.Escape)
@@ -212,7 +212,7 @@ func timeWeighted(u *user, p *node.Process) {
 
 	u.putDashboard(p, "energy", "", savedChart{"Energy", total})
 	u.visit("#/dashboards?name=energy")
-	u.see("864,000", "Without Hold")
+	u.see("Energy", question, "set Hold to forever")
 	u.click("Edit the dashboard")
 	u.click("Edit the panel")
 	u.see(question)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -31,6 +32,9 @@ func (s *subject) checkResult(
 	s.Helper()
 	q := s.query(spec)
 	request := aggregate.Request{Query: q, Aggregations: functions, Now: metric.TimestampMax}
+	if request.IsTimeWeighted() {
+		request.HoldLimit = (36 * time.Hour).Microseconds()
+	}
 	result := s.exec(request, shards...)
 	cells, timed := naive(q, samples), newTimed(request, samples)
 	for r := result.Read(); r.NextGroup(); {

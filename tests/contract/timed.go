@@ -23,7 +23,7 @@ func newTimed(request aggregate.Request, samples []sample) *timed {
 	from, to := q.Range().From(), q.Range().To()
 	t := &timed{request: request, groups: map[string][]overtime.Series{}, definition: overtime.Query{
 		From: int64(from), To: int64(to), OpenFrom: from == metric.TimestampMin, OpenTo: to == metric.TimestampMax,
-		Now: int64(request.Now), Passes: q.Where().Passes,
+		Now: int64(request.Now), Hold: request.HoldLimit, Passes: q.Where().Passes,
 	}}
 	bySeries, groupOfKey := map[string]overtime.Series{}, map[string]string{}
 	for _, s := range samples {

@@ -40,7 +40,7 @@ func TestQueryInTerminal(t *testing.T) {
 	}
 	f("cents --agg sum --by customer --top 10 --since 7d", `SUM\nc5999 +5999\n(c\d+ +\d+\n){8}c5990 +5990\n$`)
 	f("cents --agg sum --by customer --bottom 2 --since 7d --fill 0", `■ c0 +■ c1\n.*SUM\nc0 +0\nc1 +1\n$`)
-	f("watts --agg time_avg,integral --since 1h", `50 *[┤┼].*INTEGRAL\n +50 +180000\nwithout hold.*--hold forever`)
+	f("watts --agg time_avg,integral --since 1h --hold forever", `50 *[┤┼].*INTEGRAL\n +50 +180000\n$`)
 	f("watts --agg count,duration --since 3h --hold 15m", `DURATION\n +1 +900\n`)
 	f("requests_total --agg count --window 1w --since 2h", `^START +COUNT +NOTE\n.* partial\n`)
 }

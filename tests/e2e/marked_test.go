@@ -28,7 +28,13 @@ func TestMarkedSamplesAreNotOverlooked(t *testing.T) {
 			t.Errorf("%s: %s, want %s", line, got[max(0, len(got)-500):], want)
 		}
 	}
-	f(0, "export h", "lacks the native histograms of h,")
+	f(1, "export h", "--strict=false accepts the loss")
+	f(0, "export h --strict=false", "lacks the native histograms of h,")
+	f(0, "export d", "lacks the delta intervals of d,")
+	f(1, "query h --agg count", "has native histograms")
+	f(1, "query h --agg sum --by __temporality__ --window 1d", "histogram_quantile")
+	f(0, "query h --agg count --to 2000 -o csv", "count\n0")
+	f(0, "query d --agg count --where >5 -o csv", "count\n0")
 	f(1, "export d --strict", "lacks the delta intervals of d,")
 	f(1, "export inf --strict -o csv", "non-finite values of inf")
 	page := do(t, s.client, http.StatusOK, http.MethodGet, "/samples?metric=d&limit=1", "")

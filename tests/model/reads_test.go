@@ -83,12 +83,16 @@ func (w *world) compareAggregation(reader oracle.Reader, q oracle.Query) error {
 	})
 }
 
-// readOverTime compares a rate or a time-weighted value. Its range has ended, so the result does not depend on now.
+// readOverTime compares a rate, or a time-weighted or repeated value. Its range has ended, so the result does not
+// depend on now.
 func (w *world) readOverTime() error {
 	q := w.query([]oracle.Kind{oracle.Counter, oracle.Gauge})
 	q.Function = "rate"
 	if q.Kind == oracle.Gauge {
-		q.Function = pick(w, "integral", "duration")
+		q.Function = pick(w, "integral", "duration", "last")
+	}
+	if q.Function == "last" {
+		q.Window, q.ByHost = "1d", true
 	}
 	if ended := w.daysAgo(1); q.Until.After(ended) {
 		q.Until = ended

@@ -35,6 +35,6 @@ func TestFractionsKeepTheirDigits(t *testing.T) {
 		f(`SELECT sum FROM aggregate('cents', agg := 'sum', "not.port" := $1)`, "1.5", "123")
 		f(`SELECT sum FROM aggregate('cents', agg := 'sum', "where" := 'value>' || (3 - $1))`, "0.25", "123")
 		f("SELECT value FROM cents LIMIT $1", "1.5", rejected+"::DOUBLE")
-		f("SELECT $1::DECIMAL(9,3)", "0.0004", warned)
+		f("SELECT $1::DECIMAL(9,3)", "0.0004", "0")
 	}
 }

@@ -40,7 +40,7 @@ var grammar = map[string]string{
 		¦ round(avg(«{numeric}»), {digits}) ¦ sum(«{int}») / count(*) ¦ max(«{instant}») - min(time)
 		¦ count(DISTINCT {key}) ¦ percentile_cont(0.3) WITHIN GROUP (ORDER BY «{numeric}»)`,
 	"condition": `time {compare} '{moment}' ¦ time {compare} ‹{moment}› ¦ «{instant}» {compare} '{moment}'
-		¦ «{local}» {compare} ‹{moment}› ¦ «{local}» {compare} '{day} {clock}' ¦ «{date}» {compare} '{day}'
+		¦ «{local}» {compare} ‹{day} {clock}› ¦ «{local}» {compare} '{day} {clock}' ¦ «{date}» {compare} '{day}'
 		¦ «{date}» = ‹{day}› ¦ time {compare} date '{day}' + {interval}
 		¦ time {compare} timestamp '{day} {clock}' AT TIME ZONE {zone} ¦ {rounded} {compare} 2
 		¦ value * ‹2› > 3 AND «{local}» < ‹{moment}› ¦ «{text}» ~ '[a1]' ¦ «{int}» = ANY (‹{1,2,5}›)

@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestAggregateWarnsOnlyOfMistakes runs each statement in both dialects.
-func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
+// TestAggregateRejectsOnlyMistakes runs each statement in both dialects.
+func TestAggregateRejectsOnlyMistakes(t *testing.T) {
 	t.Parallel()
 	s := startShop(t)
 	port := s.overPort(t, pgx.QueryExecModeCacheStatement)
@@ -28,8 +28,13 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	f(sum+`"tag.port" := (42, 'none'))`, "103")
 	f(sum+`"tag.customer" := ('test', NULL))`, rejected+"has a NULL")
 	f(sum+`"tag.customer" := {'a': 'test'})`, rejected+"is a struct")
-	f(sum+`"not.customer" := '{test,acme}')`, warned)
-	f(sum+`"not.customer" := '["test"]')`, warned)
+	f(sum+`"not.customer" := '{test,acme}')`, rejected+"::text[]")
+	f(sum+`"not.customer" := '{test}')`, rejected+"::text[]")
+	f(sum+`"not.customer" := '{nobody,else}')`, "123")
+	f(sum+`"tag.paid" := 't')`, rejected+"::boolean")
+	f(sum+`"tag.port" := '42.0')`, rejected+"::bigint")
+	f(sum+`"tag.day" := '2025-03-02 00:00:00')`, rejected+"tags are text")
+	f(sum+`"not.customer" := '["test"]')`, rejected+"::text[]")
 	f(sum+`"tag.guid" := '{6f-96}')`, "100")
 	f(sum+`"not.guid" := '{6f-96}', since := '2025-03-03')`, "3")
 	f(sum+`"match.customer" := '(test|acme)', "not.customer" := 'nobody', "not.port" := 1)`, "120")
@@ -37,20 +42,21 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	const months = " FROM aggregate('cents', agg := 'sum', every := '1mo', timezone := 'Europe/Rome')"
 	for _, wrong := range []string{
 		"strftime(time, '%Y-%m')", "time::date", "extract(month FROM time)", "date_trunc('month', window_end)",
-		"month(min(time))", "left(time::text, 7)", "day(local_time(time, 'America/New_York'))", "time >= '2025-03-01'",
+		"month(min(time))", "left(time::text, 7)", "time >= '2025-03-01'",
 		"time BETWEEN DATE '2025-02-01' AND now()", "time >= TIMESTAMP '2025-03-01 00:00:00'",
 		"time >= date_trunc('month', now())", "time IN ('2025-03-01', '2025-04-01')", "time::text LIKE '2025-03%'",
 		"local_start >= now() - INTERVAL '3 hours'", "local_start >= '2025-02-28T23:00:00.000Z'",
 		"local_time(time, 'Europe/Rome') BETWEEN '2025-02-28T23:00:00Z' AND '2025-04-01'",
 	} {
-		f("SELECT "+wrong+months, warned)
+		f("SELECT "+wrong+months, rejected+"local")
 	}
-	f("WITH m AS (SELECT time AS began"+months+") SELECT 1 FROM m WHERE month(began) = 2", warned)
-	onPort("SELECT to_char(time, 'YYYY-MM')"+months, warned)
+	f("WITH m AS (SELECT time AS began"+months+") SELECT 1 FROM m WHERE month(began) = 2", rejected+"local")
+	onPort("SELECT to_char(time, 'YYYY-MM')"+months, rejected+"local")
 	onPort("SELECT to_char(time AT TIME ZONE 'Europe/Rome', 'YYYY-MM')"+months, "2025-03")
 	onPort("SELECT date_trunc('month', time, 'Europe/Rome') = time"+months, "true")
 	for right, want := range map[string]string{
-		"local_start": "2025-03-01T00:00:00 local",
+		"local_start":                                                     "2025-03-01T00:00:00 local",
+		"day(local_time(time, 'UTC'))":                                    "28",
 		"strftime(local_start, '%Y-%m') AS local_start":                   "2025-03",
 		"local_start AT TIME ZONE 'Europe/Rome' = time":                   "true",
 		"time < now() AND local_start < local_time(now(), 'Europe/Rome')": "true",
@@ -74,6 +80,6 @@ func TestAggregateWarnsOnlyOfMistakes(t *testing.T) {
 	onPort("SELECT to_char(time, 'YYYY-MM')"+months, "2025-03")
 	onPort("SELECT local_start FROM aggregate('cents', every := '1mo')", "2025-03-01T00:00:00 local")
 	onPort("SET TIME ZONE 'America/New_York'", "")
-	onPort("SELECT time::date"+months, warned)
+	onPort("SELECT time::date"+months, rejected+"local")
 	onPort("SELECT to_char(local_start, 'MM-DD'), day(local_time(time, 'Europe/Rome'))"+months, "03-01,1")
 }

@@ -148,9 +148,6 @@ func TestDeltasReadLikeTotals(t *testing.T) {
 			deltaQuery(text, 2*hour+40*minute, 2*hour+40*minute, 0),
 		} {
 			ofDeltas := execQuery(t.Context(), got, q)
-			ofDeltas.remarks = slices.DeleteFunc(ofDeltas.remarks, func(remark string) bool {
-				return strings.Contains(remark, "falls when old ones expire") // see TestDeltaWarnings
-			})
 			if compare(t, q, ofDeltas, execQuery(t.Context(), want, q)) == 0 {
 				t.Errorf("%s: nothing was compared", describe(q))
 			}
@@ -200,7 +197,7 @@ func TestDeltaWarnings(t *testing.T) {
 			t.Errorf("%s: %v and %q (%v), want %v and %q", text, got, r.remarks, r.err, want, warnings)
 		}
 	}
-	f("sum(d)", 6, "falls when old ones expire")
+	f("sum(d)", 6)
 	f("increase(d[5m])", 6, "might not be a counter")
 	f("min_over_time(d[5m])", 2, "running total")
 	f("avg_over_time(d[5m])", 4, "running total")
@@ -211,23 +208,23 @@ func TestDeltaWarnings(t *testing.T) {
 	f(`sum_over_time(both{__temporality__="delta"}[5m]) + sum_over_time(both{__temporality__=""}[5m])`, 10)
 }
 
-func TestTableWarnsOfOmittedHistograms(t *testing.T) {
+func TestTableRejectsHistograms(t *testing.T) {
 	t.Parallel()
 	s := deltaStore(t)
 	storeTotals(t, s, randomDeltas(t, 0)...)
 	at := metric.Timestamp((deltaEpoch + hour) * 1000)
-	f := func(text string, step time.Duration, want int) {
+	f := func(text string, step time.Duration, want bool) {
 		t.Helper()
-		_, warnings, err := adapter.New(s, adapter.Options{}).Evaluate(t.Context(),
+		_, _, err := adapter.New(s, adapter.Options{}).Evaluate(t.Context(),
 			statement.PromQL{Text: text, From: at, To: at, Step: step}, consistency.Requirement{},
 			func([]metric.Tag, rawdata.Column) error { return nil })
-		if err != nil || strings.Count(fmt.Sprint(warnings), "omits native histograms") != want {
-			t.Errorf("%s with the step %v: %q, %v, want %d warnings", text, step, warnings, err, want)
+		if (err != nil) != want || (want && !strings.Contains(err.Error(), "histogram_count")) {
+			t.Errorf("%s with the step %v: %v, want a rejection: %v", text, step, err, want)
 		}
 	}
-	f("h", 0, 1)
-	f("h", time.Minute, 1)
-	f("histogram_count(h)", 0, 0)
+	f("h", 0, true)
+	f("h", time.Minute, true)
+	f("histogram_count(h)", 0, false)
 }
 
 // TestSparseDeltasAreExact checks every window over intervals that are empty, short, or separated by pauses.

@@ -24,7 +24,7 @@ const listsDeltas = `body.metrics was ` +
 	`"remote_written","zipped"]`
 
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
-var allowed = slices.Concat(ratesOfWholeWindows(), textsOfPlans(), farFuture(), []permitted{
+var allowed = slices.Concat(ratesOfWholeWindows(), textsOfPlans(), farFuture(), heldValuesUpToNow(), []permitted{
 	{
 		"301cb36",
 		"GET /aggregate?metric=cpu_usage&agg=p95&approx=1",
@@ -54,13 +54,40 @@ var allowedResults = func() (list []permitted) {
 		list = append(list, permitted{"de795123", httpMark + d.statement, d.overHTTP, d.reason},
 			permitted{"de795123", postgresMark + d.statement, d.onThePort, d.reason})
 	}
-	return append(list, permitted{
-		"de795123",
-		httpMark + "SELECT abs((3 + 4) / 2)",
-		`body.columns[2] was "c decimal(18, 0)", is "c decimal(19, 0)"`,
-		"a sum of decimals gets a further digit instead of overflowing",
-	})
+	const (
+		double = "DECIMAL without digits is a DOUBLE"
+		ties   = "the warning of ties was noise"
+	)
+	for _, release := range []string{"de795123", "695281ac"} {
+		for _, d := range []struct{ request, place, reason string }{
+			{httpMark + "SELECT INTERVAL '1.5' HOUR", "status was 200, is 400", "it was one hour"},
+			{postgresMark + "SELECT INTERVAL '1.5' HOUR", "status was 200, is 400", "it was one hour"},
+			{httpMark + "SELECT abs((3 + 4) / 2)", "body.columns[2]", double},
+			{httpMark + "SELECT abs((3 + 4) / 2)", "body.rows[0]", double},
+			{httpMark + "SELECT a::real, a::float8, a::decimal,", "body.columns[2]", double},
+			{httpMark + "SELECT a::real, a::float8, a::decimal,", "body.rows[0]", double},
+			{httpMark + "SELECT host, arg_max(value, time) AS a, last(", "body.warnings", ties},
+			{httpMark + "SELECT quantile_cont(value, 0.95), median(value), arg_max(", "body.warnings", ties},
+			{httpMark + "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY value), last(", "body.warnings", ties},
+		} {
+			list = append(list, permitted{release, d.request, d.place, d.reason})
+		}
+	}
+	return list
 }()
+
+// heldValuesUpToNow returns the releases in which a time-weighted range without an end stopped at its last sample.
+func heldValuesUpToNow() (list []permitted) {
+	for release := range strings.FieldsSeq("a1cfe700 e503ac19 de795123 695281ac") {
+		for _, place := range []string{"body.held_share", "body.windows was"} {
+			list = append(list, permitted{
+				release, "GET /aggregate?metric=cpu_usage&agg=time_avg,integral,duration&window=1h&hold=15m", place,
+				"without to, the range ends now",
+			})
+		}
+	}
+	return list
+}
 
 // textsOfPlans returns the releases whose EXPLAIN had DuckDB's earlier layout.
 func textsOfPlans() (list []permitted) {
@@ -108,4 +135,15 @@ var corrected = map[string][]string{
 		"body.groups[0].windows[3].aggregations.increase was 1, is 4",
 		"body.groups[0].windows[5].aggregations.increase was 1, is 4",
 	},
+}
+
+// isCorrectedInAll reports whether a difference in the responses for stored data is right, whatever the release.
+func isCorrectedInAll(request, difference string) bool {
+	isHistogram := strings.HasPrefix(request, "GET /aggregate?") &&
+		strings.HasSuffix(request, "metric=duration_seconds")
+	if isHistogram { // They were counted as empty.
+		return strings.HasPrefix(difference, `status was 200, is 422 {"error":{"code":"native_histograms"`)
+	}
+	return difference == `body.infos was ["PromQL info: metric \"visits_total\" is the sum of its stored deltas, which `+
+		`falls when old ones expire; use rate or increase before you record or federate it"], is gone`
 }

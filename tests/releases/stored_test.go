@@ -278,7 +278,9 @@ func (s *server) expectRecorded(t *testing.T, folder string, recorded []exchange
 	for i, was := range recorded {
 		var differences []string
 		compare(was.response, now[i].response, func(place, difference string) {
-			differences = append(differences, place+" "+difference)
+			if !isCorrectedInAll(was.request, place+" "+difference) {
+				differences = append(differences, place+" "+difference)
+			}
 		})
 		if want := corrected[filepath.Base(folder)+" "+was.request]; !slices.Equal(differences, want) {
 			t.Errorf("%s: %s\ndiffers in %q, want %q", when, was.request, differences, want)

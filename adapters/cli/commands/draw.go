@@ -92,24 +92,15 @@ func (s *session) drawQuery(ctx context.Context, query url.Values) error {
 		query.Set("window", windowFor(span))
 	}
 	if query.Has("window") {
-		warnings, err := s.drawWindows(ctx, query, total, t)
-		if err != nil {
+		if err := s.drawWindows(ctx, query, total, t); err != nil {
 			return err
 		}
-		total.Warnings = slices.Compact(slices.Sorted(slices.Values(append(warnings, total.Warnings...))))
 	}
-	if err := t.Text(s.stdout); err != nil {
-		return err
-	}
-	s.warn(total.warnings())
-	return nil
+	return t.Text(s.stdout)
 }
 
 // drawWindows prints the windows of total's groups as rows or as a chart, or adds them to its table t as sparklines.
-// It returns the server's warnings about them.
-func (s *session) drawWindows(
-	ctx context.Context, query url.Values, total aggregateResponse, t *show.Table,
-) (warnings []string, err error) {
+func (s *session) drawWindows(ctx context.Context, query url.Values, total aggregateResponse, t *show.Table) error {
 	name := aggregations(query)[0]
 	filled := maps.Clone(query)
 	// With any fill, a window between two samples has a rate.
@@ -119,7 +110,7 @@ func (s *session) drawWindows(
 	}
 	trend, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: filled})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	windows := trend.windows()
 	lines := linesOf(total, trend, windows, name)
@@ -141,7 +132,7 @@ func (s *session) drawWindows(
 			err = s.outf("%s\n", chart)
 		}
 	}
-	return trend.Warnings, err
+	return err
 }
 
 // describeWindows names the width of a chart's windows, and those that are cut.

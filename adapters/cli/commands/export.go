@@ -37,7 +37,7 @@ func (c *factory) export() *cobra.Command {
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	cmd.Flags().BoolVar(&o.strict, "strict", false,
-		"fail if ndjson, csv or parquet omits data, such as native histograms; default: warn")
+		"fail if ndjson, csv or parquet omits any data, or with =false never; default: if it omits native histograms")
 	cmd.Flags().BoolVar(&o.ids, "ids", false,
 		"with -o csv or parquet: always add the column __id__; default: if the first samples have event IDs")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet, openmetrics or native (lossless); default: ndjson",
@@ -145,6 +145,9 @@ func (o *exportOptions) reportOmitted(s *session, omitted omissions) error {
 	}
 	message := "the export lacks " + strings.Join(parts, " and ") +
 		", so PromQL results can differ after an import; -o native holds everything"
+	if len(omitted["native histograms"]) > 0 && !s.isSet("strict") {
+		return fault.New(fault.Unprocessable, "export_incomplete", message+", and --strict=false accepts the loss")
+	}
 	if o.strict {
 		return fault.New(fault.Unprocessable, "export_incomplete", message)
 	}

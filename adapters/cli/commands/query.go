@@ -24,8 +24,7 @@ const watchIntervalFloor = 100 * time.Millisecond
 type (
 	aggregateResponse struct {
 		groupResponse
-		Groups   []groupResponse `json:"groups"`
-		Warnings []string        `json:"warnings"`
+		Groups []groupResponse `json:"groups"`
 	}
 	groupResponse struct {
 		Tags         map[string]string   `json:"tags"`
@@ -46,14 +45,6 @@ func (a aggregateResponse) all() []groupResponse {
 		return []groupResponse{a.groupResponse}
 	}
 	return a.Groups
-}
-
-// warnings returns those of the server, which name parameters, with the flag instead.
-func (a aggregateResponse) warnings() (all []string) {
-	for _, warning := range a.Warnings {
-		all = append(all, strings.ReplaceAll(warning, "hold=", "--hold "))
-	}
-	return all
 }
 
 // addRangeFlags adds --from and --to.
@@ -155,8 +146,8 @@ func (c *factory) query() *cobra.Command {
 	flags.String("top", "", "with --by: only this `number` of groups, those with the greatest values")
 	flags.String("bottom", "", "like --top, for the `number` of groups with the least values")
 	flags.String("fill", "", "also return empty windows, with this `value`: null, 0 or previous")
-	flags.String("hold", "", "for time_avg, integral and duration: the longest `duration` for which a value holds, "+
-		"or forever; default: until the next sample, and a day after the last")
+	flags.String("hold", "", "the longest `duration` for which a value holds, or forever; "+
+		"required for time_avg, integral and duration, and also for --fill previous if groups are silent")
 	flags.StringVar(&o.where, "where", "", "only samples whose value meets a `condition` such as '>90'")
 	flags.StringVar(&o.watch, "watch", "", "repeat the query at this `interval`, such as 2s, until Ctrl-C")
 	cli.CompleteFlag(cmd, "agg", cli.CompleteList(cli.CompleteValues(aggregationNames...)))
@@ -193,7 +184,9 @@ func (o *queryOptions) run(ctx context.Context, s *session) error {
 		query.Set("where", "value"+strings.TrimPrefix(o.where, "value"))
 	}
 	once := func() error { return o.printRows(ctx, s, query) }
-	if s.flags.output == "" && form == formatTable {
+	// A chart comes with totals, which lack the groups that are only repeated.
+	repeatsSilent := query.Get("fill") == "previous" && query.Has("hold")
+	if s.flags.output == "" && form == formatTable && !repeatsSilent {
 		once = func() error { return s.drawQuery(ctx, query) }
 	}
 	if !s.isSet("watch") {
@@ -237,7 +230,6 @@ func (o *queryOptions) printRows(ctx context.Context, s *session, query url.Valu
 		return s.withNearest(ctx, query.Get("metric"), err)
 	}
 	s.explain(ctx, query, response)
-	s.warn(response.warnings())
 	return nil
 }
 

@@ -40,8 +40,8 @@ func TestSQLTablesAreVerbatim(t *testing.T) {
 	}
 }
 
-func TestCutWindowsAndWarnings(t *testing.T) {
-	f := &fake{t: t, results: map[string]string{"GET /aggregate": `{"held_share":0.42,"warnings":["too\u001bmany"],
+func TestCutWindows(t *testing.T) {
+	f := &fake{t: t, results: map[string]string{"GET /aggregate": `{"held_share":0.42,
 		"windows":[{"start":"2025-10-01T00:00:00Z","aggregations":{"integral":7}},
 		{"start":"2025-10-02T00:00:00Z","aggregations":{"integral":3},"partial":true}]}`}}
 	const line = "query watts --agg integral --window 1d --fill 0 --hold forever --by room --bottom 2 --since 1mo -o "
@@ -56,12 +56,8 @@ func TestCutWindowsAndWarnings(t *testing.T) {
 		if code != 0 || !strings.HasSuffix(out, want) || f.requests[0] != request {
 			t.Errorf("%s: exit code %d after %s\n%s%s, want\n%s", form, code, f.requests, out, errs, want)
 		}
-		if errs != "too\ufffdmany\n" {
-			t.Errorf("%s: the warnings are %q", form, errs)
+		if errs != "" {
+			t.Errorf("%s: standard error has %q", form, errs)
 		}
-	}
-	f.results["GET /aggregate"] = `{"warnings":["set hold=forever"],"aggregations":{"integral":7}}`
-	if _, _, errs := f.run("query", "watts", "--agg", "integral"); errs != "set --hold forever\n" {
-		t.Errorf("the warning is %q, want it with the flag", errs)
 	}
 }

@@ -198,6 +198,9 @@ func (s *session) countSamples(ctx context.Context, name string, query url.Value
 	query.Set("metric", name)
 	query.Set("agg", "count")
 	response, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
+	if err != nil && fault.From(err).Code() == "native_histograms" { // It has no numbers.
+		return 0, nil
+	}
 	if count := response.Aggregations["count"]; count != nil {
 		return int(*count), err
 	}

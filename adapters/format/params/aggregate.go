@@ -48,7 +48,7 @@ func aggregateRequest(p Params, spec *aggregate.QuerySpec) (req inbound.Aggregat
 	if req.Query, err = aggregate.NewQuery(*spec); err != nil {
 		return req, err
 	}
-	req.Aggregations = aggregate.DefaultAggregations()
+	req.Aggregations, req.RejectsHistograms = aggregate.DefaultAggregations(), true
 	if text, given := p.Get("agg"); given {
 		if req.Aggregations, err = aggregate.ParseAggregations(text); err != nil {
 			return req, err
@@ -80,9 +80,9 @@ func parseHold(p Params, req *aggregate.Request) (int64, error) {
 	switch {
 	case !given:
 		return 0, nil
-	case !req.IsTimeWeighted():
+	case !req.IsTimeWeighted() && req.Fill != aggregate.FillPrevious:
 		return 0, fault.Field("hold", "is given without a time-weighted aggregation",
-			"also agg= with time_avg, integral or duration")
+			"also agg= with time_avg, integral or duration, or fill=previous")
 	case text == "forever":
 		return aggregate.HoldForever, nil
 	}

@@ -37,6 +37,9 @@ func (r *run) keepMeaning(parsed node) error {
 	if err != nil {
 		return err
 	}
+	if err := r.guardBareIn(parsed); err != nil {
+		return err
+	}
 	keepMicroseconds(parsed)
 	parsed.walk(keepTypes)
 	if parsed.contains(func(n node) bool { return n[wrapper] != nil }) {

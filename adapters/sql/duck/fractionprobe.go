@@ -26,7 +26,7 @@ var errTooManyProbes = errors.New("the binder evaluates too many parameters")
 // markers has the uses that a probe replaces, by their marker.
 type markers map[string][]*fractionUse
 
-// findRounding records which uses are rounded or evaluated in a part of a statement. It warns of those that are rounded
+// findRounding records which uses are rounded or evaluated in a part of a statement. It rejects those that are rounded
 // as the text of an expression or a column, where a number cannot take their place.
 func (r *run) findRounding(part node, uses []*fractionUse) error {
 	m, byPlace := markers{}, map[place]string{}
@@ -94,7 +94,7 @@ func (r *run) noteCast(u *fractionUse, scale int) {
 	switch {
 	case u.Decimals <= scale:
 	case u.cast != nil:
-		r.warn(warningRoundedText)
+		r.reject(messageRoundedText)
 	default:
 		u.isRounded = true
 	}
@@ -118,7 +118,7 @@ func (r *run) findRoundingCasts(plan node, m markers) {
 	})
 	for _, scale := range textScales {
 		if m.roundsText(plan, scale) {
-			r.warn(warningRoundedText)
+			r.reject(messageRoundedText)
 		}
 	}
 }

@@ -16,10 +16,9 @@ import (
 const (
 	adviceFullValue = "cast it with ::DOUBLE, or with enough decimals, as in ::DECIMAL(18,8)"
 
-	warningRoundingCast = "a cast rounds the parameter %.40q to %d decimals; " + adviceFullValue
-	warningRoundedText  = "a parameter with a fraction is passed on as text, and then rounded to an integer or a " +
+	messageRoundedText = "a parameter with a fraction is passed on as text, and then rounded to an integer or a " +
 		"DECIMAL; " + adviceFullValue
-	warningUnknownRounding = "this statement could not be analyzed, and may round a parameter; if that is a number, " +
+	messageUnknownRounding = "this statement cannot be analyzed, and may round a parameter; if that is a number, " +
 		adviceFullValue
 )
 
@@ -42,11 +41,6 @@ func (r *run) widenFractions(parsed node, parts ...node) (node, error) {
 
 func (r *run) widenFractionsIn(part node) (changed bool, err error) {
 	uses := r.fractions.usesIn(part)
-	for _, u := range uses {
-		if scale, rounds := scaleOf(u.cast.child(keyCastType)); rounds && scale < u.Decimals && u.isSuspect() {
-			r.warn(fmt.Sprintf(warningRoundingCast, u.text, scale))
-		}
-	}
 	uses = slices.DeleteFunc(uses, func(u *fractionUse) bool { return u.form != asInteger && !u.isText() })
 	if len(uses) == 0 {
 		return false, nil
@@ -114,9 +108,7 @@ func (r *run) rejectRoundedFractions(parsed node) error {
 	}
 	uses := slices.DeleteFunc(r.fractions.usesIn(parsed), func(u *fractionUse) bool { return !u.isText() })
 	if len(uses) > 0 && r.findRounding(parsed, uses) != nil {
-		if _, err := r.describe(r.sql); err == nil { // otherwise running it reports why
-			r.warn(warningUnknownRounding)
-		}
+		r.reject(messageUnknownRounding)
 	}
 	for _, u := range uses {
 		if u.isRounded {

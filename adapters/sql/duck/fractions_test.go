@@ -32,7 +32,7 @@ func outcomeOf(t *testing.T, dialect statement.Dialect, text string, p ...statem
 }
 
 func TestFractionsAreNotRoundedInSilence(t *testing.T) {
-	const rejected, warned = "rejected:", " warned:"
+	const rejected = "rejected:"
 	check := func(text string, p statement.Parameter, want string) {
 		t.Helper()
 		for name, dialect := range dialects {
@@ -70,15 +70,16 @@ func TestFractionsAreNotRoundedInSilence(t *testing.T) {
 	f("SELECT 1 + $1", "0.5", rejected)
 	f("SELECT 1 - $1", "1e-999", rejected)
 
-	f("SELECT $1::DECIMAL(9,2)", "0.004", "0.00"+warned)
-	f("SELECT $1::INT", "2.4", "2"+warned)
-	f("SELECT ($1::DECIMAL(9,2)[])[1]", "{0.004}", "0.00"+warned)
-	f("SELECT 1 = nullif($1, '')", "1.4", "true"+warned)
-	f("WITH p AS (SELECT $1 AS d) SELECT d::DECIMAL(9,2) FROM p", "0.004", "0.00"+warned)
-	f("SELECT price::DECIMAL(9,2) FROM unnest($1::TEXT[]) t(price)", "{0.004,1}", "0.00 1.00"+warned)
-	check("SELECT $1::DECIMAL(9,2)", statement.Parameter{Type: statement.Float64, Text: "0.004"}, "0.00"+warned)
+	f("SELECT 1 = nullif($1, '')", "1.4", rejected)
+	f("WITH p AS (SELECT $1 AS d) SELECT d::DECIMAL(9,2) FROM p", "0.004", rejected)
+	f("SELECT price::DECIMAL(9,2) FROM unnest($1::TEXT[]) t(price)", "{0.004,1}", rejected)
 
 	// These lose nothing, or are meant to round.
+	f("SELECT $1::DECIMAL(9,2)", "0.004", "0.00")
+	f("SELECT $1::INT", "2.4", "2")
+	f("SELECT ($1::DECIMAL(9,2)[])[1]", "{0.004}", "0.00")
+	check("SELECT $1::DECIMAL(9,2)", statement.Parameter{Type: statement.Float64, Text: "0.004"}, "0.00")
+	f("SELECT 2500 * $1::DECIMAL", "0.0004", "1.0")
 	f("SELECT coalesce($1, 1.25)", "0.5", "0.50")
 	f("FROM range(5) LIMIT $1", "2.0", "0 1")
 	f("SELECT $1::DECIMAL(9,2), $1::DOUBLE, $1::DOUBLE::INT", "0.2500", "0.25,0.25,0")

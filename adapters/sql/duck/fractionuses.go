@@ -14,13 +14,11 @@ type literalForm uint8
 const (
 	asString  literalForm = 1 << iota // '0.15'
 	asInteger                         // '0.15'::INTEGER, where a client has sent text for the type that was inferred
-	asFloat                           // '0.15'::DOUBLE
 )
 
 var literalForms = map[statement.Type]literalForm{
 	statement.Unknown: asString, statement.Text: asString,
 	statement.Int16: asInteger, statement.Int32: asInteger, statement.Int64: asInteger,
-	statement.Float32: asFloat, statement.Float64: asFloat, statement.Decimal: asFloat,
 }
 
 // fractions are the parameters of a statement, and the elements of its arrays, that are numbers with a fraction.
@@ -29,14 +27,11 @@ type fractions struct {
 	checkedSQL string                 // a statement that is known to round none of them
 }
 
-func fractionsOf(parsed node, values []statement.Parameter) fractions {
+func fractionsOf(values []statement.Parameter) fractions {
 	forms := map[string]literalForm{}
-	mayRoundFloats := sync.OnceValue(func() bool {
-		return parsed.contains(func(n node) bool { return castsTo(n, "DECIMAL") })
-	})
 	for _, value := range values {
 		form := literalForms[value.Type&^statement.Array]
-		if form == 0 || (form == asFloat && !mayRoundFloats()) {
+		if form == 0 {
 			continue
 		}
 		for _, text := range pgsql.Fractions(value.Text) {
@@ -82,9 +77,6 @@ func (u *fractionUse) isText() bool {
 	return u.form == asString && (u.cast == nil || castsTo(u.cast, "VARCHAR"))
 }
 
-// isSuspect reports whether a cast that rounds deserves a warning. One from a float to an integer is meant to round.
-func (u *fractionUse) isSuspect() bool { return u.form != asFloat || castsTo(u.cast, "DECIMAL") }
-
 // constant returns the value of the constant in the literal.
 func (u *fractionUse) constant() node {
 	if u.literal.text(keyClass) == "CAST" {
@@ -99,8 +91,6 @@ func (f fractions) useAt(n node) *fractionUse {
 	switch {
 	case castsTo(n, "SMALLINT", "INTEGER", "BIGINT"):
 		text, form = stringOf(n.child(keyChild)), asInteger
-	case castsTo(n, "FLOAT", "DOUBLE", typeNumeric):
-		text, form = stringOf(n.child(keyChild)), asFloat
 	}
 	if f.forms[text]&form == 0 {
 		return nil

@@ -29,8 +29,12 @@ type lineage struct {
 	zoneless map[int]bool
 }
 
-const warningNoPlan = "this statement could not be analyzed: sum and avg may have rounding errors, local times may " +
-	"end in Z, and AT TIME ZONE may shift the wrong way; use fsum, favg and strftime(local_time(time, 'zone'), format)"
+const (
+	messageNoPlan = "this statement cannot be analyzed, so its local times could be taken for UTC; simplify it, or " +
+		"convert them in a statement of their own"
+	messageMixedColumns = "a function over COLUMNS has arguments of different kinds, so AT TIME ZONE could shift the " +
+		"wrong way; call it for each column"
+)
 
 // trace sets the lineage of r.sql, whose tree is parsed, if anything depends on it.
 func (r *run) trace(parsed node) {
@@ -47,11 +51,11 @@ func (r *run) trace(parsed node) {
 		return
 	}
 	if len(parsed.find(comparesLocalWithOffset)) > 0 {
-		r.warn(warningLocalBound)
+		r.reject(messageLocalBound)
 	}
 	plan, err := r.plan(r.sql, parsed, affectsTimes)
-	if err != nil { // if the statement is invalid, running it reports why
-		r.warn(warningNoPlan)
+	if err != nil {
+		r.reportUntraced(parsed, convertsZone, messageNoPlan)
 		return
 	}
 	parsed.walk(func(n node) {
@@ -62,8 +66,17 @@ func (r *run) trace(parsed node) {
 	r.lineage.result = r.lineage.operator(plan)
 	r.lineage.markInsideCasts(parsed)
 	if r.lineage.mixed {
-		r.warn("a function over COLUMNS has arguments of different kinds, so sums may have rounding errors and " +
-			"AT TIME ZONE may shift the wrong way; call it for each column")
+		r.reportUntraced(parsed, isAtTimeZone, messageMixedColumns)
+	}
+}
+
+// reportUntraced rejects a statement without a complete lineage if it has a conversion that needs one. Otherwise only
+// the last digits of its sums depend on it.
+func (r *run) reportUntraced(parsed node, needsLineage func(node) bool, message string) {
+	if parsed.contains(needsLineage) {
+		r.reject(message)
+	} else if parsed.contains(isSum) {
+		r.warn(warningInexact)
 	}
 }
 

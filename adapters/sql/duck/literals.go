@@ -6,8 +6,8 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 )
 
-const warningUntyped = "a literal in PIVOT, in a row, or in lag or lead may be compared as a string or lose its UTC " +
-	"offset in this statement; write times in UTC, as '2025-10-26 00:00:00'"
+const messageUntyped = "a literal in PIVOT, in a row, or in lag or lead could be compared as a string or lose its " +
+	"UTC offset in this statement; give it a type, as in TIMESTAMP '2025-10-26 00:00:00', or simplify the statement"
 
 // typeLiterals makes literals mean what they do in a plain comparison, where DuckDB would compare them as strings or
 // bypass the casts of offset.go. It returns the tree of the statement to run, and sets its SQL and lineage.
@@ -43,7 +43,7 @@ func (r *run) typeLiterals(original node) (node, error) {
 		}
 	}
 	if adopted := r.adopt(parsed, want) == nil; !adopted {
-		r.warn(warningUntyped)
+		r.reject(messageUntyped)
 		return original, nil
 	}
 	if parsed, err = r.parseAgain(); err == nil {

@@ -27,11 +27,11 @@ func (r *run) defineLocalTime(parsed node) error {
 const atTimeZone = "timezone"
 
 const (
-	warningAtTimeZone = "AT TIME ZONE reads a UTC time as a local one in this statement, and so shifts it the wrong " +
-		"way; write local_time(time, 'zone')"
+	messageAtTimeZone = "AT TIME ZONE would read a UTC time as a local one in this statement, and so shift it the " +
+		"wrong way; write local_time(time, 'zone')"
 	warningMixedTimes = "a column is computed from both UTC and local times, and is written without Z; convert all " +
 		"of them with local_time(time, 'zone')"
-	warningLocalBound = "a local time is compared with a time that has an offset or Z, and so is read as UTC; " +
+	messageLocalBound = "a local time is compared with a time that has an offset or Z, and so would be read as UTC; " +
 		"compare the column time with it, or omit the offset"
 )
 
@@ -53,11 +53,29 @@ func comparesLocalWithOffset(n node) bool {
 		if operand.text(keyClass) == "CAST" {
 			operand = operand.child(keyChild)
 		}
-		local = local || len(operand.find(convertsZone)) == 1 // a second conversion leads back to an instant
+		conversions := operand.find(convertsZone) // a second one leads back to an instant
+		local = local || (len(conversions) == 1 && leavesUTC(conversions[0]))
 		text := operand.child(keyValue).text(keyValue)
 		offset = offset || offsetEnd.MatchString(text) || zoned.MatchString(text)
 	}
 	return local && offset
+}
+
+// leavesUTC reports whether a conversion gives the local time of another zone than UTC. AT TIME ZONE gives an instant
+// instead if its operand has no zone, as a literal, a date or a TIMESTAMP.
+func leavesUTC(conversion node) bool {
+	zone, moment := conversion.item(keyChildren, 1), conversion.item(keyChildren, 0)
+	if isAtTimeZone(conversion) {
+		zone, moment = moment, zone
+		isInstant := func(n node) bool {
+			return sameName(lastName(n), columnTime) || sameName(lastName(n), "window_end") ||
+				n.text(keyFunctionName) == "now"
+		}
+		if !moment.contains(isInstant) || hasCast(moment, "DATE") {
+			return false
+		}
+	}
+	return stringOf(zone) == "" || !isUTC(stringOf(zone))
 }
 
 // rewriteAtTimeZone makes AT TIME ZONE convert the time of a sample to the zone. DuckDB would convert it from the zone,
@@ -70,7 +88,7 @@ func (r *run) rewriteAtTimeZone(original node) node {
 	}
 	parsed, err := r.adoptLocalTimes(parsed, conversions)
 	if err != nil {
-		r.warn(warningAtTimeZone)
+		r.reject(messageAtTimeZone)
 		return original
 	}
 	r.trace(parsed)

@@ -24,7 +24,7 @@ func (r *run) typePivots(parsed node) error {
 	}
 	types, err := r.pivotTypes(parsed.clone())
 	if err != nil {
-		r.warn(warningUntyped)
+		r.reject(messageUntyped)
 	}
 	for i, kinds := range types {
 		if cmp.Or(kinds...) == "" {

@@ -40,6 +40,7 @@ type run struct {
 	constants *constants
 	lineage   *lineage
 	warnings  []string
+	misread   string // see reject
 
 	now            time.Time
 	zone           string // of the session
@@ -47,6 +48,7 @@ type run struct {
 	format         statement.Format
 	instants       bool // the column time is a TIMESTAMPTZ
 	written        written
+	sent           []statement.Parameter // by the client
 	parameters     []statement.Parameter // as they were bound
 	arrays         map[int]bool          // the indexes of those that stand for an element of an array
 	fractions      fractions             // among them
@@ -118,7 +120,7 @@ func (d *Database) attempt(start wire.Start, source Source, past restarts) error
 		columns: map[string][]column{}, tables: map[string]*table{}, results: map[statement.PromQL]*table{},
 		aggregates: map[string]*table{}, dialect: start.Dialect, format: start.Format, now: start.Now, zone: zoneUTC,
 		maySearch: past.unconfirmed < searchAttemptsMax, ignoresCase: past.inexactNames, arrays: map[int]bool{},
-		calls: map[*tableFunction]map[string]*table{}, described: map[string][]column{},
+		calls: map[*tableFunction]map[string]*table{}, described: map[string][]column{}, sent: start.Parameters,
 	}
 	if r.ignoresCase {
 		r.warn(warningInexactNames)
@@ -181,7 +183,7 @@ func (r *run) keepResults(parsed node, text string) (node, error) {
 		}
 		return others
 	})
-	if err := r.keepMeaning(parsed); err != nil {
+	if err := cmp.Or(r.widenBareDecimals(parsed, text), r.keepMeaning(parsed)); err != nil {
 		return nil, err
 	}
 	if !named && parsed[mustRender] == nil {
@@ -245,7 +247,10 @@ func (r *run) translate(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.fractions = fractionsOf(parsed, r.parameters)
+	if parsed, err = r.guardIntervals(parsed); err != nil {
+		return nil, err
+	}
+	r.fractions = fractionsOf(r.parameters)
 	if parsed, err = r.widenFractions(parsed, r.fractions.remoteArguments(parsed)...); err != nil {
 		return nil, err
 	}
@@ -295,11 +300,11 @@ func (r *run) execute(start wire.Start) error {
 		}
 		return r.writeTyped(start.Format)
 	}
-	r.warnOfWindowZones(parsed)
+	r.checkWindowZones(parsed)
 	if parsed, err = r.typeLiterals(parsed); err != nil {
 		return err
 	}
-	if err := r.rejectRoundedFractions(parsed); err != nil {
+	if err := cmp.Or(r.rejectRoundedFractions(parsed), r.rejection()); err != nil {
 		return err
 	}
 	p := &planner{run: r, ctes: map[int]row{}}
@@ -312,7 +317,6 @@ func (r *run) execute(start wire.Start) error {
 	if err := r.prepareScans(parsed); err != nil {
 		return err
 	}
-	r.warnOfTies(parsed)
 	if err := r.startWorkers(); err != nil {
 		return err
 	}
@@ -345,15 +349,6 @@ func (r *run) startWorkers() error {
 		return nil
 	}
 	return r.db.change("SET threads = "+strconv.Itoa(r.db.options.Threads), "SET threads = 1")
-}
-
-func (r *run) scansSamples() bool {
-	for _, t := range r.tables {
-		if t.scanned {
-			return true
-		}
-	}
-	return false
 }
 
 // writeResult sends the warnings, and runs r.sql.
@@ -411,7 +406,7 @@ const (
 	warningCharactersMax = 400
 )
 
-// warn tells the client that the result may not be what the statement means.
+// warn tells the client what to know about a result that is right. A wrong one is rejected instead.
 func (r *run) warn(warning string) {
 	warning = fmt.Sprintf("%.*s", warningCharactersMax, warning)
 	if len(r.warnings) < warningsMax && !slices.Contains(r.warnings, warning) {

@@ -120,10 +120,8 @@ func foldedLeaves(parsed node, matters func(node) bool) (leaves []node) {
 
 // hasPart reports whether a part of an expression matches. It ignores the casts into which INTERVAL 1 DAY is parsed.
 func hasPart(n node, matches func(node) bool) (found bool) {
-	if castsTo(n, "BIGINT", "INTEGER") && n.child(keyChild).text(keyFunctionName) == "trunc" {
-		if count := n.child(keyChild).item(keyChildren, 0); castsTo(count, "DOUBLE") {
-			return hasPart(count.child(keyChild), matches)
-		}
+	if count := truncatedCount(n); count != nil {
+		return hasPart(count, matches) || matches(n)
 	}
 	n.each(func(part node) { found = found || hasPart(part, matches) })
 	return found || matches(n)

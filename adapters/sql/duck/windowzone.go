@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-const warningWindowZone = "the windows of aggregate() follow %s, but the statement takes their date or hour in " +
-	"another zone, which can give the day or month before; use the column local_start, or local_time(window_end, '%[1]s')"
+const messageWindowZone = "the windows of aggregate() follow %s, but the statement takes their date or hour in " +
+	"another zone, which can give the day or month before; use the column local_start, or local_time(window_end, " +
+	"'%[1]s'), or for UTC local_time(time, 'UTC')"
 
-const warningLocalStart = "local_start is compared with an instant, such as now(), and so is off by its UTC offset; " +
+const messageLocalStart = "local_start is compared with an instant, such as now(), and so would be off by its UTC offset; " +
 	"compare the column time with instants, and local_start with dates"
 
 // calendarFunctions depend on the zone in which they get a time. The last ones examine its text.
@@ -24,8 +25,8 @@ var zonelessUnit = regexp.MustCompile(`(?i)^(epoch|(minute|(milli|micro)?second)
 // midnight matches a date, or its first instant without an offset.
 var midnight = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]00:00[:.0]*)?$`)
 
-// warnOfWindowZones warns if a statement names the zone of its windows, and then labels or selects them in another.
-func (r *run) warnOfWindowZones(parsed node) {
+// checkWindowZones rejects a statement that names the zone of its windows, and then labels or selects them in another.
+func (r *run) checkWindowZones(parsed node) {
 	namesZone := func(call node) bool {
 		return len(call.find(func(n node) bool { return sameName(stringOf(n), "timezone") })) > 0
 	}
@@ -45,7 +46,7 @@ func (r *run) warnOfWindowZones(parsed node) {
 	})
 }
 
-// checkWindows is warnOfWindowZones for the windows of one zone.
+// checkWindows is checkWindowZones for the windows of one zone.
 func (r *run) checkWindows(plan node, zone string) {
 	w := &windowZone{lineage: newLineage(), zone: zone}
 	w.originOf = w.follow
@@ -57,10 +58,10 @@ func (r *run) checkWindows(plan node, zone string) {
 	}
 	w.operator(plan)
 	if w.isMisread {
-		r.warn(fmt.Sprintf(warningWindowZone, zone))
+		r.reject(fmt.Sprintf(messageWindowZone, zone))
 	}
 	if w.comparesLocalStart && w.shownIn(r.zone) == boundInOtherZone {
-		r.warn(warningLocalStart)
+		r.reject(messageLocalStart)
 	}
 }
 
@@ -72,9 +73,9 @@ type windowZone struct {
 	comparesLocalStart bool // with an instant
 }
 
-// shownIn returns the origin of a bound in a zone. One that is computed, and so "", may be the right one.
+// shownIn returns the origin of a bound in a zone.
 func (w *windowZone) shownIn(zone string) origin {
-	if zone == "" || sameName(zone, w.zone) || (isUTC(zone) && isUTC(w.zone)) {
+	if sameName(zone, w.zone) || (isUTC(zone) && isUTC(w.zone)) {
 		return boundInOwnZone
 	}
 	return boundInOtherZone
@@ -96,8 +97,8 @@ func (w *windowZone) follow(n node) (from origin) {
 	from &= boundInOwnZone | boundInOtherZone | fromLocal
 	switch kind := typeOf(n); {
 	case from == 0:
-	case isConversion(n) && kind != typeInstant:
-		return w.shownIn(firstString(n))
+	case isConversion(n) && kind != typeInstant: // The statement names the zone that it means.
+		return boundInOwnZone
 	case isConversion(n):
 		return from &^ fromLocal
 	case takesCalendarPart(n):

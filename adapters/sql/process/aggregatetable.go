@@ -30,7 +30,7 @@ func (c *session) sendAggregateTable(
 	if call.OnlyColumns {
 		return response, nil
 	}
-	if response.Warnings, err = c.checkFilters(ctx, request.Query); err != nil {
+	if err := c.checkFilters(ctx, request.Query); err != nil {
 		return response, err
 	}
 	result, err := c.source.Aggregate(ctx, request)
@@ -56,7 +56,6 @@ func (c *session) sendAggregateTable(
 			return response, err
 		}
 	}
-	response.Warnings = append(response.Warnings, result.Warnings...)
 	if result.Truncated {
 		response.Warnings = append(response.Warnings,
 			fmt.Sprintf("aggregate() of %s is truncated by its limit of %d", request.Query.Metric(), request.Limit))

@@ -103,8 +103,8 @@ func TestAggregationsFallBackToScans(t *testing.T) {
 `
 	for _, s := range []source{{scanFailure: errNoQuorum}, {aggregateFailure: aggregate.ErrTooManyCells}} {
 		s.warn = func(warnings []string) {
-			if (len(warnings) > 0) != (s.aggregateFailure != nil) {
-				t.Errorf("%q, want a warning of ties only from the scan", warnings)
+			if len(warnings) > 0 {
+				t.Errorf("%q, want no warning", warnings)
 			}
 		}
 		if got, err := run(t.Context(), t, s, text, statement.CSV); got != want || err != nil {

@@ -116,7 +116,7 @@ func TestLookupServesOnlyItsTags(t *testing.T) {
 	p.evictAll()
 	name, _ := metric.New("m0")
 	aggregateWith := func(detail aggregate.Detail) error {
-		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Detail: detail})
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: name, Detail: detail, Hold: aggregate.Hold{Limit: 1}})
 		must(t, err)
 		_, err = p.duck.Partials(t.Context(), []shard.ID{0}, q)
 		return err

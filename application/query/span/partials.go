@@ -14,6 +14,9 @@ import (
 // partials joins the tables of the nodes. Steps and newest samples need memory for each series there, so with too many
 // series this node folds their samples instead.
 func (a *attempt) partials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
+	if q.HasNeighbours() && q.ActiveFrom() < min(q.Range().From(), a.boundary.Dropped) {
+		return a.foldAcross(ctx, q) // No table has the counters that are alive with only archived samples.
+	}
 	memory := outbound.NewMemoryScope(q.MemoryBudget())
 	table, err := a.joinPartials(ctx, q.WithMemoryBudget(memory))
 	if cursor.IsTooLarge(err) && (q.HasSteps() || q.OnlyNewest()) {
@@ -49,7 +52,9 @@ func (a *attempt) joinPartials(ctx context.Context, q aggregate.Query) (aggregat
 		return aggregate.Table{}, err
 	}
 	if q.HasNeighbours() {
-		return a.completeRates(ctx, q, joiner)
+		if err := joiner.FindNeighbours(surroundings{attempt: a, ctx: ctx}); err != nil {
+			return aggregate.Table{}, err
+		}
 	}
 	return joiner.Table()
 }

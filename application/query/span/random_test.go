@@ -42,15 +42,12 @@ func TestQueriesDoNotNotice(t *testing.T) {
 			ask := rapid.OneOf(anyAggregate, anyAggregate, anyAggregate, anySamples, anyLatest, anyListing, anyExport,
 				anyPushdown, anyPushdown, anyStat, anyStat).Draw(r, "query")
 			got := ask(t.Context(), divided)
-			if diff := cmp.Diff(ask(t.Context(), whole), got); diff != "" && !slices.Contains(got, incomplete) {
+			if diff := cmp.Diff(ask(t.Context(), whole), got); diff != "" {
 				r.Fatalf("-undivided +divided:\n%s", diff)
 			}
 		}
 	})
 }
-
-// incomplete stands for a rate that says that it omits archived series.
-const incomplete = "incomplete"
 
 // days is the number of days with samples, from firstDay on.
 const days = 20
@@ -111,8 +108,12 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 	}
 	request.EndsNow = rapid.Bool().Draw(r, "ends now")
 	limits := []int64{0, 0, time.Hour.Microseconds(), (72 * time.Hour).Microseconds(), aggregate.HoldForever}
+	if request.IsTimeWeighted() {
+		limits = limits[2:]
+	}
 	request.HoldLimit = rapid.SampledFrom(limits).Draw(r, "hold")
-	if request.IsTimeWeighted() { // Which of the rejected delta series a query meets depends on where they are stored.
+	if request.IsTimeWeighted() ||
+		request.HoldLimit > 0 { // Which of the rejected delta series a query meets depends on where they are stored.
 		noDeltas := metric.Matcher{Key: "__temporality__", Op: metric.MatchNoneOf, Values: []string{"delta"}}
 		spec.Matchers = must(metric.NewSelection(append(s.Matchers.List(), noDeltas)))
 	}
@@ -134,9 +135,6 @@ var anyAggregate = rapid.Custom(func(r *rapid.T) check {
 			return []string{err.Error()}
 		}
 		defer result.Release()
-		if strings.Contains(fmt.Sprint(result.Warnings), "newest sample is both archived") {
-			return []string{incomplete}
-		}
 		if result.HeldShare != nil {
 			lines = append(lines, fmt.Sprintf("held %.11g", *result.HeldShare))
 		}

@@ -64,6 +64,7 @@ func TestFillingFromShardsSparesTheArchive(t *testing.T) {
 	}))
 	result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: aggregate.Request{
 		Query: q, Aggregations: []aggregate.Aggregation{aggregate.Max}, Fill: aggregate.FillPrevious,
+		HoldLimit: int64(since(13).From() - since(10).From()),
 	}}))
 	defer result.Release()
 	if r := result.Read(); !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != 2 {
@@ -84,7 +85,7 @@ func TestRateAcrossGapFromArchive(t *testing.T) {
 	}
 	w := newWorld(t.Context(), samples, 10, 2)
 	w.drop(t.Context(), 10)
-	f := func(day archive.Day, want float64, warnings int) {
+	f := func(day archive.Day, want float64, wantErr error) {
 		t.Helper()
 		q := must(aggregate.NewQuery(aggregate.QuerySpec{
 			Metric: name, Range: calendar.Between(since(day).From(), since(day+1).From()-1),
@@ -92,19 +93,24 @@ func TestRateAcrossGapFromArchive(t *testing.T) {
 		request := aggregate.Request{
 			Query: q, Aggregations: []aggregate.Aggregation{aggregate.Rate}, Now: since(days).From(),
 		}
-		result := must(serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: request}))
+		result, err := serviceOf(w.querier()).Aggregate(t.Context(), inbound.AggregateRequest{Request: request})
 		defer result.Release()
-		r := result.Read()
-		if !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != want || len(result.Warnings) != warnings {
-			t.Errorf("day %d: %v with the warnings %q, want %v with %d", day, r.Values, result.Warnings, want, warnings)
+		if (err == nil) != (wantErr == nil) {
+			t.Fatalf("day %d: %v, want %v", day, err, wantErr)
+		}
+		if err != nil {
+			return
+		}
+		if r := result.Read(); !r.NextGroup() || !r.NextWindow() || r.Values[0].Number != want {
+			t.Errorf("day %d: %v, want %v", day, r.Values, want)
 		}
 	}
 	for day := range archive.Day(days) {
-		f(day, 2, 0)
+		f(day, 2, nil)
 	}
 	w.noLeader = errReached
-	f(12, 1, 1)
-	f(18, 2, 0)
+	f(12, 0, errReached)
+	f(18, 2, nil)
 }
 
 // TestRateAcrossGapBeforeTheSeriesEnds has a meter that is offline from an archived day of the range until after its

@@ -7,6 +7,7 @@ public class Parameters {
     public static void main(String[] args) throws SQLException {
         // Beyond the threshold the driver uses the types that the server has described.
         try (Connection c = DriverManager.getConnection(args[0] + "?prepareThreshold=-1", "analyst", args[1])) {
+            c.createStatement().execute("SET TIME ZONE 'UTC'"); // in place of the zone of the login
             String[] customers = {"test", "o'demo"};
             Map<String, Object> values = Map.of(
                     "list", c.createArrayOf("text", customers), "tuple", customers, "true", true,

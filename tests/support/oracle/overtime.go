@@ -9,10 +9,18 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/overtime"
 )
 
-// DifferencesOverTime is Differences for the functions rate, integral and duration, of a range that has ended.
+// hold is how long a value holds in all queries.
+const hold = 30 * time.Hour
+
+func (q Query) takesHold() bool {
+	return slices.Contains([]string{"integral", "duration", "last"}, q.Function)
+}
+
+// DifferencesOverTime is Differences for the functions rate, integral and duration, of a range that has ended. With
+// windows and ByHost it also takes last, which is filled with previous values.
 func (m Model) DifferencesOverTime(q Query, got Result) (differences []string) {
 	definition := overtime.Query{
-		From: q.From.UnixMicro(), To: q.Until.UnixMicro() - 1, Now: math.MaxInt64,
+		From: q.From.UnixMicro(), To: q.Until.UnixMicro() - 1, Now: math.MaxInt64, Hold: hold.Microseconds(),
 		Passes: func(float64) bool { return true },
 	}
 	byHost := map[string]overtime.Series{}
@@ -65,6 +73,14 @@ func (q Query) overTime(
 	if q.Function == "rate" {
 		rate := definition.Rate(group, w)
 		return rate.Value, 1e-13 * rate.Magnitude, rate.Known
+	}
+	if q.Function == "last" {
+		for _, p := range group[0] {
+			if p.At < min(w.End, definition.To+1) {
+				value, defined = p.Value, p.At+definition.Hold > max(w.Start, definition.From)
+			}
+		}
+		return value, 0, defined
 	}
 	held := definition.Held(group, w)
 	if q.Function == "duration" {

@@ -30,6 +30,12 @@ func Aggregate(ctx context.Context, c *node.Client, q Query) (Result, error) {
 	if q.Window != "" {
 		params = append(params, "window", q.Window, "timezone", q.Zone.String())
 	}
+	if q.takesHold() {
+		params = append(params, "hold", hold.String())
+	}
+	if q.Function == "last" {
+		params = append(params, "fill", "previous")
+	}
 	if q.Offset != 0 {
 		params = append(params, "window_offset", q.Offset.String())
 	}

@@ -19,6 +19,12 @@ func AggregateTable(ctx context.Context, c *node.Client, q Query) (Result, error
 		columns += ", local_start AS start"
 		arguments += fmt.Sprintf(", every := '%s', timezone := '%s'", q.Window, q.Zone)
 	}
+	if q.takesHold() {
+		arguments += fmt.Sprintf(", hold := '%v'", hold)
+	}
+	if q.Function == "last" {
+		arguments += ", fill := 'previous'"
+	}
 	if q.Offset != 0 {
 		arguments += fmt.Sprintf(", window_offset := '%v'", q.Offset)
 	}

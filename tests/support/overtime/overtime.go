@@ -5,7 +5,6 @@ package overtime
 import (
 	"math"
 	"math/big"
-	"time"
 )
 
 // Point is a sample, with its time in microseconds.
@@ -22,9 +21,8 @@ type Query struct {
 	From, To         int64 // both included
 	OpenFrom, OpenTo bool  // the request has no such end
 	Now              int64
-	EndsNow          bool  // from is relative
 	Fills            bool  // the request has fill
-	Hold             int64 // 0: the default
+	Hold             int64 // how long a value holds
 	Passes           func(value float64) bool
 	Selected         []Series // of all groups
 }
@@ -112,7 +110,7 @@ func (q Query) Held(group []Series, w Window) (h Held) {
 // heldEnd returns where the range ends.
 func (q Query) heldEnd(w Window) int64 {
 	const minute = 60 * second
-	if q.OpenTo && q.EndsNow && q.From < q.Now {
+	if q.OpenTo && q.From < q.Now {
 		q.To = q.Now
 		return q.end()
 	}
@@ -120,18 +118,7 @@ func (q Query) heldEnd(w Window) int64 {
 		q.From%minute == 0 && (w.End-w.Start)%minute == 0 {
 		return q.To + missing
 	}
-	if !q.OpenTo || q.EndsNow {
-		return q.end()
-	}
-	end := q.From
-	for _, s := range q.Selected {
-		for _, p := range s {
-			if isFinite(p.Value) {
-				end = max(end, p.At)
-			}
-		}
-	}
-	return end
+	return q.end()
 }
 
 // holdsUntil returns when the value of a sample ends, given the later samples of its series.
@@ -149,11 +136,6 @@ func (q Query) holdsUntil(p Point, later Series) (until int64, isLast bool) {
 	if isLast {
 		until = min(until, q.Now)
 	}
-	switch {
-	case q.Hold > 0:
-		until = min(until, p.At+q.Hold)
-	case isLast:
-		until = min(until, p.At+(24*time.Hour).Microseconds())
-	}
+	until = min(until, p.At+q.Hold)
 	return until, isLast
 }

@@ -38,9 +38,16 @@ export function fillRows(rows, signal, note) {
   };
   setTimeout(() => {
     if (signal.aborted) return;
-    const drawn = rows.filter((row) => row.series <= sparklineSeriesMax && row.cells.picture.clientWidth > 0);
-    if (drawn.length > 0) drawSparklines(drawn, signal).catch(fail);
-    every(refresh, signal, () => Promise.all(rows.map((row) => showNewest(row, signal))));
+    let isDrawn = false;
+    every(refresh, signal, async () => {
+      const hasNumbers = await Promise.all(rows.map((row) => showNewest(row, signal)));
+      if (isDrawn || signal.aborted) return;
+      isDrawn = true;
+      // A metric of native histograms would fail the request for all.
+      const drawn = rows.filter((row, i) =>
+        hasNumbers[i] && row.series <= sparklineSeriesMax && row.cells.picture.clientWidth > 0);
+      if (drawn.length > 0) drawSparklines(drawn, signal).catch(fail);
+    });
   }, settle);
 }
 
@@ -56,15 +63,18 @@ async function drawSparklines(rows, signal) {
   });
 }
 
+// showNewest returns false if the metric has no number.
 async function showNewest({ name, cells }, signal) {
   try {
     const sample = await request(`/metrics/${encodeURIComponent(name)}`, { signal });
     cells.newest.textContent = withUnit(sample.value, unitOfName(name));
     cells.newest.title = tags(sample.tags);
     cells.age.textContent = duration(Math.max(0, now() - Date.parse(sample.timestamp)));
+    return true;
   } catch (failure) {
     cells.newest.textContent = failure.status === 404 ? "–" : "unavailable";
     cells.newest.title = failure.message;
     cells.age.textContent = "";
+    return failure.status !== 404;
   }
 }

@@ -14,17 +14,6 @@ import { widthOf, windowOf } from "./windows.js";
 const ofSteps = ["increase", "rate", "delta"];
 
 /**
- * warningsOf returns those of the node. For the form, they name its field in place of the parameter hold.
- * @param {{ warnings?: string[] }} response
- * @param {Query} query
- */
-export function warningsOf({ warnings = [] }, query) {
-  if (query.mode !== "form") return warnings;
-  return warnings.map((warning) => warning.replace(/^without hold/, "Without Hold")
-    .replace("set hold=", "set Hold to ").replace("such as hold=", "such as "));
-}
-
-/**
  * translationCaveats returns the warnings about PromQL or SQL that is the form's translation, or else undefined.
  * @param {Query} query
  * @param {AbortSignal} signal

@@ -2,7 +2,6 @@
 
 import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
-import { warningsOf } from "./caveats.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
 import { fitToDates } from "./dates.js";
 import { withEarlier } from "./earlier.js";
@@ -109,7 +108,7 @@ async function run(query, convert, signal) {
     const legend = fillVariables(query.legend, query);
     const { series, all } = convert(response, { ...query, legend, hostNames }, analysis, sent);
     const received = all.length;
-    const ofNode = warningsOf(response, query);
+    const ofNode = response.warnings ?? [];
     const truncated = ofNode.some(isTruncation);
     const total = await source.total(query, { received, truncated }, signal).catch(() => NaN);
     const incomplete = !(total <= series.length); // also if the total is unknown
@@ -142,7 +141,7 @@ async function readAll(query, convert, signal) {
   const sent = source.requests(query, query.analysis);
   const { response } = await source.fetch(sent, query, signal);
   const { all } = convert(response, query, query.analysis, sent);
-  return { all, sent, warnings: warningsOf(response, query) };
+  return { all, sent, warnings: response.warnings ?? [] };
 }
 
 // withRoomForEarlier extends a range to the earlier values that lie outside it, such as October 31 after November 30.

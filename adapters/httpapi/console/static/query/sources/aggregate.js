@@ -21,11 +21,15 @@ import { widthOf, windowOf, zoneOf } from "../windows.js";
  * @typedef {Group & { groups?: Group[] }} Response
  */
 
+const holdQuestion = "What does it mean when a series is silent? If it is gone, set Hold to a limit above the " +
+  "sample interval, such as 15m. If it is unchanged, set Hold to forever.";
+
 /** @type {import("./source.js").Source<Response>} */
 export const aggregate = {
   requests: (query) => [query.view ? rangeRequest(query) : windowsRequest(query, "top")],
 
   async fetch([{ path }], query, signal) {
+    if (isTimeWeighted(query) && query.hold === "") throw new Error(holdQuestion);
     return withLowest(await request(path, { signal }), query, signal);
   },
 

@@ -1,0 +1,68 @@
+package duck_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+)
+
+// TestResultIsWhatWasWritten expects the result, or a rejection with the right spelling, in both dialects.
+func TestResultIsWhatWasWritten(t *testing.T) {
+	f := func(text, want string, values ...string) {
+		t.Helper()
+		var parameters []statement.Parameter
+		for _, value := range values {
+			parameters = append(parameters, statement.Parameter{Text: value})
+		}
+		for name, dialect := range dialects {
+			got := outcomeOf(t, dialect, text, parameters...)
+			advice, isRejected := strings.CutPrefix(want, "rejected: ")
+			if got != want && (!isRejected || !strings.Contains(got, "rejected: ") || !strings.Contains(got, advice)) {
+				t.Errorf("%s with %q in the dialect of %s\n%s, want %s", text, values, name, got, want)
+			}
+		}
+	}
+	for _, count := range []string{"1.5", "'1.5'", "(1.5)", "(-0.5)", "(3 / 2.0)", "(abs(1.5))", "(value / 20)"} {
+		f("SELECT epoch(INTERVAL "+count+" HOUR) FROM mem", "rejected: INTERVAL '1.5 hours'")
+	}
+	for _, unit := range strings.Fields("microsecond minute day week month quarter year decade") {
+		f("SELECT INTERVAL 0.5 "+unit, "rejected: INTERVAL '1.5 "+unit+"s'")
+	}
+	f("SELECT epoch(INTERVAL ($1) HOUR)", "rejected: INTERVAL '1.5 hours'", "1.5")
+	f("SELECT epoch(INTERVAL ($1) HOUR)::INT", "7200", "2")
+	f(
+		"SELECT epoch(INTERVAL 2.0 HOUR)::INT, epoch(INTERVAL 1.5 SECOND), epoch(INTERVAL '1.5 hours')::INT",
+		"7200,1.5,5400",
+	)
+	f("SELECT epoch(INTERVAL (value) MINUTE)::INT AS s FROM mem GROUP BY s ORDER BY s", "600 1200 1800")
+	f("SELECT epoch(INTERVAL (max(value)) MINUTE)::INT FROM mem", "1800")
+	f("SELECT INTERVAL (floor(random() * 9)) DAY < INTERVAL 9 DAY", "true")
+
+	const parentheses = "rejected: IN ('a', 'b')"
+	f("SELECT 'web-1' IN 'web-10'", parentheses)
+	f("SELECT count(*) FROM mem WHERE host NOT IN 'web-10'", parentheses)
+	f("SELECT count(*) FROM mem WHERE host IN $1", parentheses, "web-10")
+	f("SELECT count(*) FROM mem WHERE 'a' IN host", parentheses)
+	f(
+		"SELECT 1 IN [1, 2], 3 IN l, position('b' IN 'ab'), contains('ab', 'b') FROM (SELECT [3] AS l) t",
+		"true,true,2,true",
+	)
+
+	f("SELECT 2500 * (value / 25000)::numeric FROM mem WHERE value = 10", "1.0")
+	f("SELECT CAST(0.0004 AS DECIMAL), ([0.0004]::numeric[])[1], 0.0004::DECIMAL(18,3)", "0.0004,0.0004,0.000")
+
+	const local = "SELECT count(*) FROM mem WHERE "
+	f(local+"local_time(time, 'Asia/Tokyo') > '1970-01-01 00:00:00+09'", "rejected: omit the offset")
+	f(local+"time AT TIME ZONE 'Asia/Tokyo' > $1", "rejected: omit the offset", "1970-01-01T00:00:00.000Z")
+	f(local+"local_time(time, 'UTC') > '1960-01-01T00:00:00Z'", "3")
+	f(local+"time BETWEEN TIMESTAMP '1960-01-01' AT TIME ZONE 'Asia/Tokyo' AND '2100-01-01T00:00:00Z'", "3")
+	f("SELECT last(value ORDER BY time), median(value) FROM mem", "30.0,20.0")
+}
+
+func TestConversionThatCannotBeCorrectedIsRejected(t *testing.T) {
+	got := outcomeOf(t, statement.DuckDB, "SELECT time AT TIME ZONE 'Asia/Tokyo', 00.1 FROM mem")
+	if !strings.HasPrefix(got, "rejected:") || !strings.Contains(got, "write local_time") {
+		t.Errorf("%s, want a rejection that names local_time", got)
+	}
+}
