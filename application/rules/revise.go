@@ -152,11 +152,8 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 			added[name] = sample.Series
 		}
 	}
-	// The next evaluation did not know the added series, and has not ended them. A marker replaces none of its values.
-	if r.at.Before(gr.state.last) {
-		v.observeStale(i, added, at.Add(g.Interval))
-	} else if len(added) > 0 {
-		gr.state = gr.state.withSeries(key, added)
+	if err := gr.endAdded(ctx, v, i, added); err != nil {
+		return err
 	}
 	if err := v.store(ctx); err != nil {
 		return err
@@ -166,6 +163,29 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 	v.writeRule = write.Overwrite
 	v.observeStale(i, withdrawn, at)
 	return v.store(ctx)
+}
+
+// endAdded ends the series that a revision of the rule with index i has added, unless the next evaluation continues
+// them. That one has not known them, or has yet to run.
+func (gr *groupRunner) endAdded(ctx context.Context, v *evaluation, i int, added seriesSet) error {
+	if len(added) == 0 {
+		return nil
+	}
+	if !v.after.last.Before(gr.state.last) {
+		gr.state = gr.state.withSeries(gr.plan.keys[i], added)
+		return nil
+	}
+	g := &gr.plan.group
+	next := v.after.last.Add(g.Interval - g.QueryOffset)
+	from := metric.Timestamp(next.UnixMicro())
+	until := from + 999 // a histogram takes several samples
+	err := gr.read(ctx, nil, g.Rules[i].Record, true, from, until, func(s rawdata.Series) {
+		delete(added, s.Series.Key())
+	})
+	if err == nil {
+		v.observeStale(i, added, next)
+	}
+	return err
 }
 
 func (v *evaluation) observeStale(i int, ended seriesSet, at time.Time) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +29,7 @@ func drawOrders(r *rand.Rand, from time.Time) (orders []order) {
 		batch := time.Duration(1+r.IntN(50)) * time.Second
 		at := from
 		for at = at.Add(time.Second); at.Sub(from) < 5*time.Minute; {
-			orders = append(orders, order{fmt.Sprint(shop), at, at.Truncate(batch).Add(batch), float64(1 + r.IntN(99))})
+			orders = append(orders, order{strconv.Itoa(shop), at, at.Truncate(batch).Add(batch), float64(1 + r.IntN(99))})
 			at = at.Add(time.Duration(1+r.IntN(1000*gap)) * time.Millisecond)
 		}
 	}
@@ -116,6 +117,27 @@ func TestRevisionsDelayNoPage(t *testing.T) {
 		s.runUntil(at.Add(time.Minute))
 		if pages := s.mu.pages["Selling"]; len(pages) != 1 || !pages[0].Equal(groups[0].Next(at)) {
 			t.Errorf("pages at %v, want one at %v", pages, groups[0].Next(at))
+		}
+	})
+}
+
+// TestRevisionWithdrawsAResult has a shop that seems to have sold little, until its batch arrives.
+func TestRevisionWithdrawsAResult(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := rule.Group{File: "f", Name: "g", Interval: time.Minute, Rules: []rule.Rule{
+			{Record: "shop:idle", Expression: "sum_over_time(orders[1m]) < 5"},
+		}}
+		s := newSite(t, g)
+		s.elect("a")
+		s.start("a")
+		at := g.Next(time.Now()).Add(time.Minute)
+		s.deliver(order{"a", at.Add(-20 * time.Second), at.Add(-20 * time.Second), 1})
+		s.deliver(order{"a", at.Add(-time.Second), at.Add(30 * time.Second), 9})
+		first := s.valueAt("sum(shop:idle)", at)
+		s.runUntil(at.Add(2 * time.Minute))
+		if revised := s.valueAt("sum(shop:idle)", at); first != 1 || revised != -1 {
+			t.Errorf("%v and then %v, want 1 and then none", first, revised)
 		}
 	})
 }

@@ -154,7 +154,7 @@ type recorder struct {
 
 // Record implements inbound.Recorder.
 func (r recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	a := &appender{store: r.to, rule: req.Rule, batches: map[shard.ID]*batch{}}
+	a := &appender{store: r.to, batches: map[shard.ID]*batch{}}
 	for _, o := range req.Observations {
 		s := o.At(0)
 		a.batch(o.Series()).add(o.Series(), int64(s.Timestamp()), []float64{s.Value()})

@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -149,7 +148,6 @@ func (s *store) AppenderV2(context.Context) storage.AppenderV2 {
 
 // appender collects samples for each shard until Commit.
 type appender struct {
-	rule    write.Rule // zero: Overwrite
 	store   *store
 	batches map[shard.ID]*batch
 }
@@ -224,7 +222,7 @@ func (a *appender) commit(ctx context.Context) error {
 			b.begins = b.begins[n:]
 			part := outbound.Columns{
 				Keys: b.Keys, Series: b.Series[first:end], Timestamps: b.Timestamps[first:end],
-				Values: b.Values[first:end], Rule: cmp.Or(a.rule, write.Overwrite),
+				Values: b.Values[first:end], Rule: write.Overwrite,
 			}
 			if err := a.store.data.Append(ctx, id, part); err != nil {
 				return err

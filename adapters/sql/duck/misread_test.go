@@ -26,7 +26,7 @@ func TestResultIsWhatWasWritten(t *testing.T) {
 	for _, count := range []string{"1.5", "'1.5'", "(1.5)", "(-0.5)", "(3 / 2.0)", "(abs(1.5))", "(value / 20)"} {
 		f("SELECT epoch(INTERVAL "+count+" HOUR) FROM mem", "rejected: INTERVAL '1.5 hours'")
 	}
-	for _, unit := range strings.Fields("microsecond minute day week month quarter year decade") {
+	for unit := range strings.FieldsSeq("microsecond minute day week month quarter year decade") {
 		f("SELECT INTERVAL 0.5 "+unit, "rejected: INTERVAL '1.5 "+unit+"s'")
 	}
 	f("SELECT epoch(INTERVAL ($1) HOUR)", "rejected: INTERVAL '1.5 hours'", "1.5")
