@@ -50,6 +50,29 @@ func (w *world) importRounded() error {
 	return w.audit(oracle.Events)
 }
 
+// importRevised imports another value for a stored event without an ID. The command must stop, and store nothing.
+func (w *world) importRevised() error {
+	stored := slices.DeleteFunc(slices.Clone(w.open(oracle.Events, w.samples[oracle.Events])),
+		func(s oracle.Sample) bool { return s.ID != "" })
+	if !w.hasMerges() || len(stored) == 0 {
+		return errSkip
+	}
+	revised := pick(w, stored...)
+	for _, s := range w.samples[oracle.Events] {
+		revised.Value = max(revised.Value, s.Value+1)
+	}
+	rows := []oracle.Sample{revised}
+	file := w.writeFile(w.unique("import")+".ndjson", encodeNDJSON(oracle.Events, rows))
+	err := w.change(
+		archived,
+		w.importing(&edit{name: "revised", kind: oracle.Events, mode: uniting}, rows, file).attempt,
+	)
+	if !mentions(err, "exit status 2") || !mentions(err, "other values") {
+		return errors.Join(errors.New("a revised value does not stop the import"), err)
+	}
+	return w.audit(oracle.Events)
+}
+
 // importMoved gives a stored event another host, whose series exists, so that no limit rejects it.
 func (w *world) importMoved() error {
 	stored := w.open(oracle.Events, identified(w.samples[oracle.Events]))
@@ -118,6 +141,7 @@ func (w *world) textImport(kind oracle.Kind, m mode, rows []oracle.Sample) *edit
 		name += " --replace"
 		args = append(args, "--replace")
 	}
+	args = append(args, "--add") // Events may share a time with stored ones, and with those of another file.
 	return w.importing(&edit{name: name, kind: kind, mode: m}, rows, args...)
 }
 

@@ -1,4 +1,6 @@
 package model
 
 // fixedSinceRelease lists the steps that the last release lacks or gets wrong. They wait until no node runs it.
-var fixedSinceRelease = []string{"read-over-time", "read-shifted", "write-unix-times", "read-sql-aggregate"}
+var fixedSinceRelease = []string{
+	"read-over-time", "read-shifted", "write-unix-times", "read-sql-aggregate", "senders-separate",
+}
