@@ -21,9 +21,8 @@ func TestInfluxClientsRetryOnlyWhatCanSucceed(t *testing.T) {
 		func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
 			if rejection != nil {
 				req.Rejections.Note(rejection, 0)
-				return inbound.RecordReply{}, nil
 			}
-			return inbound.RecordReply{Stored: len(req.Observations)}, failure
+			return inbound.RecordReply{Stored: len(req.Observations) - len(req.Rejections.Observations)}, failure
 		})
 	f := func(query, body string, want bool) {
 		t.Helper()

@@ -59,7 +59,7 @@ func (t *Tracker) Observe(p Probe) Verdict {
 	switch {
 	case verdict.Needs != None:
 	case own >= 0:
-		writers[own].add(p)
+		writers[own] = writers[own].with(p)
 	case len(writers) < sendersPerSeriesMax:
 		writers = append(writers, arriving)
 		t.writers++
@@ -137,12 +137,13 @@ func (w writer) isIdleAt(at metric.Timestamp) bool {
 // since returns the time from which the writer is known to have run.
 func (w writer) since() metric.Timestamp { return cmp.Or(startOf(w.startNanos), w.first) }
 
-func (w *writer) add(p Probe) {
+func (w writer) with(p Probe) writer {
 	w.first = min(w.first, p.At)
 	if p.At >= w.last {
 		w.last = p.At
 		w.value = p.Value
 	}
+	return w
 }
 
 // contradicts reports whether a counter would fall between the last points of two writers.

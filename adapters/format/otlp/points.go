@@ -93,7 +93,7 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	rank, replaced := d.slots.add(name, d.labels, arrived)
 	d.rank = rank
 	if replaced != 0 {
-		d.collision.note(d.sender.key, name)
+		d.noteCollision(d.sender.key, name)
 		d.batch.SetUnit(replaced)
 		d.batch.Reject(kind, errReplaced)
 		d.batch.SetUnit(d.points)

@@ -112,7 +112,7 @@ func (d *Decoder) compareSenders(ctx context.Context) (separated bool, _ error) 
 	}
 	for _, i := range comparison.Shared {
 		p := &d.probes.selected[i]
-		d.collision.note(p.Key, p.Series.Name().String())
+		d.noteCollision(p.Key, p.Series.Name().String())
 	}
 	return false, nil
 }
@@ -124,12 +124,11 @@ type Collision struct {
 	Metric string
 }
 
-func (c *Collision) note(key sender.Key, name string) {
-	c.Points++
-	if c.Points == 1 {
-		c.Sender = key.String()
-		c.Metric = name
+func (d *Decoder) noteCollision(key sender.Key, name string) {
+	if d.collision.Points == 0 {
+		d.collision = Collision{Sender: key.String(), Metric: name}
 	}
+	d.collision.Points++
 }
 
 // CollisionRemedy says how to separate senders.
