@@ -54,6 +54,18 @@ func TestImportOfOverlappingFiles(t *testing.T) {
 	s.imports(grown, "earlier F --once --replace", 0, "5", "replacing")
 }
 
+func TestImportOfMixedEncodings(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const header, unicode, western = "time,city,m\n", "1767323045,Köln,1\n", "1767323046,K\xf6ln,2\n"
+	s.check(os.WriteFile(s.path("earlier"), []byte(header+unicode), 0o600))
+	s.imports("", "earlier", 0, "1", "stored 1 sample")
+	s.imports(header+western, "earlier F", 2, "1", "line 2 is not UTF-8", "earlier: the file is UTF-8")
+	s.imports(header+western, "earlier F --encoding windows-1252", 2, "1", "earlier: the file is UTF-8")
+	s.imports(header+unicode+western, "F", 2, "1", "line 3 is not UTF-8, but line 2 is")
+	s.imports(header+western, "F --encoding windows-1252", 0, "2", "stored 1 sample")
+}
+
 func TestPipeStoresWhatItReports(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

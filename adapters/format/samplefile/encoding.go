@@ -7,11 +7,13 @@ import (
 	"compress/bzip2"
 	"errors"
 	"io"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -84,6 +86,9 @@ func decode(raw io.Reader, name string) (*bufio.Reader, error) {
 	if named != unicode.UTF8 {
 		decoder, checked.encoding = named.NewDecoder(), name
 	}
+	if _, isCodePage := named.(*charmap.Charmap); isCodePage {
+		decoder = transform.Chain(&utf8Rejecter{encoding: name}, decoder)
+	}
 	checked.Reader = transform.NewReader(raw, transform.Chain(unicode.BOMOverride(decoder), encoding.UTF8Validator))
 	text := bufio.NewReaderSize(checked, 64<<10)
 	head, err := text.Peek(peekBytes)
@@ -106,6 +111,7 @@ type checkedText struct {
 
 	encoding string // unless it is UTF-8
 	line     int
+	wideLine int // the first one with a character beyond ASCII, or 0
 }
 
 // Read implements io.Reader.
@@ -117,13 +123,55 @@ func (c *checkedText) Read(b []byte) (int, error) {
 				c.line+bytes.Count(b[:at], []byte("\n")), c.encoding)
 		}
 	}
+	if c.wideLine == 0 {
+		if at := slices.IndexFunc(b[:n], isBeyondASCII); at >= 0 {
+			c.wideLine = c.line + bytes.Count(b[:at], []byte("\n"))
+		}
+	}
 	c.line += bytes.Count(b[:n], []byte("\n"))
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
-		err = stop(invalid("line %d is not UTF-8; name the file's encoding with --encoding", c.line),
-			guess.NewChoice("for Western European text", "encoding", "windows-1252"),
-			guess.NewChoice("for Central European text", "encoding", "windows-1250"))
+		err = c.notUTF8()
 	}
 	return n, err
+}
+
+// notUTF8 returns the stop at the current line. It offers no code page that would garble earlier lines.
+func (c *checkedText) notUTF8() error {
+	if c.wideLine > 0 && c.wideLine < c.line {
+		return invalid("line %d is not UTF-8, but line %d is; correct the line, since --encoding applies to the "+
+			"whole file", c.line, c.wideLine)
+	}
+	return stop(invalid("line %d is not UTF-8; name the file's encoding with --encoding", c.line),
+		guess.NewChoice("for Western European text", "encoding", "windows-1252"),
+		guess.NewChoice("for Central European text", "encoding", "windows-1250"))
+}
+
+func isBeyondASCII(b byte) bool { return b >= utf8.RuneSelf }
+
+// utf8Rejecter copies its input, and fails at the end if all of it is UTF-8 and not just ASCII. A code page would
+// decode that without an error, into other names and thus other series.
+type utf8Rejecter struct {
+	encoding           string
+	isWide, isCodePage bool
+}
+
+// Reset implements transform.Transformer.
+func (r *utf8Rejecter) Reset() { r.isWide, r.isCodePage = false, false }
+
+// Transform implements transform.Transformer.
+func (r *utf8Rejecter) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	if !r.isCodePage {
+		written, read, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
+		r.isCodePage = errors.Is(err, encoding.ErrInvalidUTF8)
+	}
+	if r.isCodePage {
+		return transform.Nop.Transform(dst, src, atEOF)
+	}
+	r.isWide = r.isWide || slices.ContainsFunc(src[:read], isBeyondASCII)
+	if err == nil && atEOF && r.isWide {
+		err = invalid("the file is UTF-8, not %s; import it on its own, without --encoding", r.encoding)
+	}
+	return written, read, err
 }
 
 // endsInQuotes reports whether the last line of text has an unclosed double quote.

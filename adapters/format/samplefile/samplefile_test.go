@@ -314,8 +314,14 @@ func TestFiles(t *testing.T) {
 	f("mark before name", "\ufeff"+sites+"Köln", `2025-11-27T10:30 m{site="Köln"} 1`, encoded("windows-1252"))
 	f("unknown encoding", sites+"a", "…--encoding", encoded("klingon"))
 	for _, name := range []string{"", "utf-8"} {
-		f("no UTF-8", sites+"Köln|2025-11-27 10:30,2,K\xf6ln", "…line 3 is not UTF-8", encoded(name))
+		f("no UTF-8", sites+"Köln|2025-11-27 10:30,2,K\xf6ln", "…line 3 is not UTF-8, but line 2 is", encoded(name))
 	}
+	f("UTF-8 as a code page", sites+"Köln", "…the file is UTF-8, not windows-1252", encoded("windows-1252"))
+	f("long UTF-8 as a code page", strings.Repeat("m{a=\"€\"} 1|", 300_000), "…the file is UTF-8, not latin1",
+		encoded("latin1"))
+	f("ASCII as a code page", sites+"Rome", `2025-11-27T10:30 m{site="Rome"} 1`, encoded("windows-1252"))
+	f("code page that begins like UTF-8", sites+"P\xd3\xa3NOC|2025-11-27 10:30,2,\xa3\xf3d\x9f",
+		`2025-11-27T10:30 m{site="PÓŁNOC"} 1|2025-11-27T10:30 m{site="Łódź"} 2`, encoded("windows-1250"))
 	f("late byte", strings.Repeat("m 1|", 300_000)+"m{a=\"\xf6\"} 1", "…line 300001 is not UTF-8")
 	utf16 := "\xff\xfe"
 	for _, c := range "timestamp\tvalue\tcity\r\n2025-11-27 10:30\t75,5\tZürich\r\n" {
