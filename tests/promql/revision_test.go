@@ -29,7 +29,10 @@ func drawOrders(r *rand.Rand, from time.Time) (orders []order) {
 		batch := time.Duration(1+r.IntN(50)) * time.Second
 		at := from
 		for at = at.Add(time.Second); at.Sub(from) < 5*time.Minute; {
-			orders = append(orders, order{strconv.Itoa(shop), at, at.Truncate(batch).Add(batch), float64(1 + r.IntN(99))})
+			orders = append(
+				orders,
+				order{strconv.Itoa(shop), at, at.Truncate(batch).Add(batch), float64(1 + r.IntN(99))},
+			)
 			at = at.Add(time.Duration(1+r.IntN(1000*gap)) * time.Millisecond)
 		}
 	}
