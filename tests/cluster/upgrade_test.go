@@ -174,10 +174,14 @@ func replace(t *testing.T, f *fleet.Fleet, n *fleet.Node, binary string) {
 	awaitWhole(t, f)
 }
 
+// versionOf waits for a healthy response. A node that has just started is handed shards, which have no leader for a
+// moment.
 func versionOf(t *testing.T, n *fleet.Node) string {
 	t.Helper()
 	var health struct{ Version string }
-	must(t, n.Client.Get(t.Context(), "/health", &health))
+	must(t, fleet.Await(t.Context(), startMax, func(ctx context.Context) error {
+		return n.Client.Get(ctx, "/health", &health)
+	}))
 	return health.Version
 }
 
