@@ -159,10 +159,11 @@ var attempts = map[string][]attempt{
 		},
 	},
 	"POST /write": {
-		{"/write", "shared,team=alpha value=1", done, false}, {"/write", "stolen value=1", rejected, false},
+		{"/write", "shared,team=alpha value=1", done, false},
+		{"/write", "stolen value=1", http.StatusBadRequest, false},
 	},
 	"POST /api/v2/write": {{"/api/v2/write", "shared,team=alpha value=1", done, false}, {
-		"/api/v2/write", "stolen value=1", rejected, false,
+		"/api/v2/write", "stolen value=1", http.StatusBadRequest, false,
 	}},
 	"POST /api/v1/write": {{"/api/v1/write", promWrite("shared", "alpha", 1), done, false}, {
 		"/api/v1/write", promWrite("stolen", "other", 1), http.StatusBadRequest, false,

@@ -102,7 +102,7 @@ func TestOnlyAdminWritesClusterState(t *testing.T) {
 			mixed := remoteWrite(t, map[string]string{"__name__": name},
 				map[string]string{"__name__": "next_to" + name})
 			f("token-of-agent", http.MethodPost, "/metrics", sample, rejected)
-			f("token-of-agent", http.MethodPost, "/write", name+" value=1", rejected)
+			f("token-of-agent", http.MethodPost, "/write", name+" value=1", http.StatusBadRequest)
 			f("token-of-agent", http.MethodPost, "/api/v1/write", mixed, http.StatusBadRequest)
 			f("token-of-root", http.MethodGet, "/metrics/next_to"+name, "", ok)
 			f("token-of-root", http.MethodGet, "/metrics/"+name, "", unknown)

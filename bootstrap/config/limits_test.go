@@ -18,6 +18,7 @@ var unlisted = map[string]string{
 	"rule_slow":               "the interval of the rule's group",
 	"record_too_large":        "the stored state of a notification, which no client writes",
 	"delta_not_replaced":      "a mistake in a correction",
+	"native_histograms":       "a mistake in a query",
 	"delta_series":            "a mistake in a query",
 	"rule_labels":             "a mistake in a rule",
 	"rule_anchored":           "a rule that cannot be backfilled",

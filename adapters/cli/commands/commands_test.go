@@ -505,7 +505,8 @@ Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+
 		"id,node,started,took,samples_read,query,caller\nrule-1,a,2026-01-02T03:04:05Z,1500,7,"+
 			"rule at 2026-01-02T03:04:00Z: load + 1 > 5,", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
-	f.expect("senders -o csv", 0, "9f,shop,,,start_time,2026-01-02T03:04:05Z,2026-01-02T03:05:05Z", "GET /senders")
+	f.expect("senders -o csv", 0, "id,sender,instance,metric,by,mixed_from,mixed_to\n"+
+		"9f,shop,,,start_time,2026-01-02T03:04:05Z,2026-01-02T03:05:05Z", "GET /senders")
 	f.expect("senders rm 9f", 0, "removed 9f", "DELETE /senders/9f")
 	f.expect("queries end", 2, "unknown command")
 }
