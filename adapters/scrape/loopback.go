@@ -24,12 +24,15 @@ func isLoopback(host string) bool {
 
 func hostOf(address string) string { return (&url.URL{Host: address}).Hostname() }
 
+// sameServiceLabel is "true" for a loopback target that leads to one service from every host, as a tunnel does.
+const sameServiceLabel = "__same_on_all_hosts__"
+
 // localAddress returns the target's address if its samples describe the machine that scrapes it, or else "". Those of a
 // prober or proxy do not: its URL has the parameter target, or the host that was discovered.
 func (f *activeTarget) localAddress() string {
 	address, socket := f.target.URL(), f.target.GetValue(scrape.UnixSocketLabel)
 	if f.job.ofNodes || (socket == "" && !isLoopback(address.Hostname())) || address.Query().Has("target") ||
-		f.job.config.HTTPClientConfig.ProxyURL.URL != nil {
+		f.job.config.HTTPClientConfig.ProxyURL.URL != nil || f.target.GetValue(sameServiceLabel) == "true" {
 		return ""
 	}
 	discovered := hostOf(f.target.DiscoveredLabels(labels.NewBuilder(labels.EmptyLabels())).Get(model.AddressLabel))
@@ -41,7 +44,8 @@ func (f *activeTarget) localAddress() string {
 }
 
 var errLoopback = errors.New("not scraped: nodes on several hosts have this loopback target, so its series would " +
-	"change machines at a failover; write the name or address of the machine instead")
+	"change machines at a failover; write the name or address of the machine instead, or, if it leads to the same " +
+	"service on every host, give it the label " + sameServiceLabel + `: "true"`)
 
 // changesMachine reports whether the target's series would continue with another machine's samples after a failover.
 func (f *activeTarget) changesMachine(nodes Nodes) bool {

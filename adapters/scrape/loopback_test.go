@@ -26,6 +26,7 @@ func TestLocalAddress(t *testing.T) {
 	f(direct, "localhost-2:1", "")
 	f(direct, "192.0.2.1:1", "")
 	f("params: {target: [db]}", "localhost:9115", "")
+	f("relabel_configs: [{target_label: __same_on_all_hosts__, replacement: 'true'}]", "localhost:9187", "")
 	f("proxy_url: 'http://proxy'", "localhost:9100", "")
 	f("relabel_configs: [{source_labels: [__address__], target_label: __param_host}, "+toLocal, "db:1", "")
 	f("relabel_configs: ["+toLocal, "db:1", "localhost:1")
