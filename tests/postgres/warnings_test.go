@@ -75,6 +75,30 @@ func TestAggregateRejectsOnlyMistakes(t *testing.T) {
 	}
 	f("SELECT local_start FROM (SELECT *, 7 AS local_start"+months+") own", "7")
 	f("SELECT month(time), month(local_start) FROM aggregate('cents', every := '1mo', timezone := 'Etc/UTC')", "3,3")
+	f("SELECT strftime(time, '%Y-%m-%dT%H:%M:%SZ')"+months, "2025-02-28T23:00:00 UTC")
+
+	// Midnight in New York has the same date in UTC, but not the same hour.
+	const west = " FROM aggregate('cents', agg := 'sum', every := '1mo', timezone := 'America/New_York')"
+	for right, want := range map[string]string{
+		"strftime(time, '%Y-%m')":                      "2025-03",
+		"time::date::text":                             "2025-03-01",
+		"extract(month FROM time), month(window_end)":  "3,4",
+		"day(date_trunc('month', min(time)))":          "1",
+		"time >= '2025-03-01' AND time < '2025-03-02'": "true",
+	} {
+		f("SELECT "+right+west, want)
+	}
+	for _, wrong := range []string{
+		"hour(time)", "strftime(time, '%d %H')", "time <= '2025-03-01'", "time = DATE '2025-03-01'",
+		"(window_end - INTERVAL 1 SECOND)::date", "local_start >= now()",
+	} {
+		f("SELECT "+wrong+west, rejected+"local")
+	}
+	onPort("SELECT to_char(time, 'YYYY-MM'), to_char(sum, 'FM999')"+west, "2025-03,123")
+	onPort("SELECT to_char(time, 'DD HH24')"+west, rejected+"local")
+	f("SELECT hour(time) FROM aggregate('cents', every := '1mo', timezone := 'Atlantic/Reykjavik')", "0")
+	// This window begins in winter, and ends in summer time.
+	f("SELECT month(window_end) FROM aggregate('cents', every := '1mo', timezone := 'Europe/London')", rejected+"local")
 
 	onPort("SET TIME ZONE 'Europe/Rome'", "")
 	onPort("SELECT to_char(time, 'YYYY-MM')"+months, "2025-03")

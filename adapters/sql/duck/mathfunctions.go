@@ -31,6 +31,12 @@ static bool round_scaled(double x, double digits, double *result) {
 	return true;
 }
 
+// A product that misses a tie only by the binary error of x, as 1.005 * 100 does, is that tie.
+static bool round_decimal(double x, double digits, double *result) {
+	bool is_precise = fabs(x) * pow(10, digits) < 1e12;
+	return round_scaled(is_precise ? x + ldexp(x, -50) : x, digits, result);
+}
+
 #define CHECKED(name, undefined, value) \
 	static bool name(double x, double y, double *result) { *result = (value); return !(undefined); }
 
@@ -56,7 +62,7 @@ static math_function *math_function_at(int i) {
 		{"log2", 1, false, checked_log2}, {"sin", 1, false, checked_sin}, {"cos", 1, false, checked_cos},
 		{"tan", 1, false, checked_tan}, {"cot", 1, false, checked_cot}, {"asin", 1, false, checked_asin},
 		{"acos", 1, false, checked_acos}, {"atanh", 1, false, checked_atanh}, {"gamma", 1, false, checked_gamma},
-		{"lgamma", 1, false, checked_lgamma},
+		{"lgamma", 1, false, checked_lgamma}, {"round_decimal", 2, true, round_decimal},
 	};
 	return i < (int)(sizeof all / sizeof *all) ? &all[i] : NULL;
 }

@@ -3,6 +3,7 @@ package duck
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -62,6 +63,7 @@ func (r *run) isPlainString(parameter node) bool {
 }
 
 // widenBareDecimals makes a DOUBLE of each DECIMAL or NUMERIC without digits, which would keep only three decimals.
+// Its ties are still rounded as those of a decimal.
 func (r *run) widenBareDecimals(parsed node, text string) error {
 	isBare := func(n node) bool {
 		kind := n.child(keyCastType)
@@ -79,12 +81,26 @@ func (r *run) widenBareDecimals(parsed node, text string) error {
 	if err := cmp.Or(err, r.keepNames(parsed, isBare)); err != nil {
 		return err
 	}
+	for _, call := range parsed.find(func(n node) bool { return sameName(n.text(keyFunctionName), "round") }) {
+		if len(call.list(keyChildren)) == 2 && hasTypeOf(call.item(keyChildren, 0), isBare) {
+			call[keyFunctionName] = "round_decimal"
+		}
+	}
 	for _, cast := range casts {
 		kind := elementType(cast.child(keyCastType))
 		kind[keyID], kind[keyTypeInfo] = double.child(keyCastType)[keyID], double.child(keyCastType)[keyTypeInfo]
 	}
 	parsed[mustRender] = true
 	return nil
+}
+
+// keepsDouble has the functions that return a DOUBLE if an argument is one.
+var keepsDouble = setOf("+ - * / abs sum avg min max")
+
+// hasTypeOf reports whether an expression is a DOUBLE if the expressions in it that match are.
+func hasTypeOf(n node, matches func(node) bool) bool {
+	return matches(n) || (keepsDouble[foldCase(n.text(keyFunctionName))] &&
+		slices.ContainsFunc(nodes(n.list(keyChildren)), func(child node) bool { return hasTypeOf(child, matches) }))
 }
 
 // truncatedCount returns the x of INTERVAL (x) HOUR, which the parser makes to_hours(trunc(x::DOUBLE)::BIGINT), or nil.

@@ -22,7 +22,8 @@ const (
 	// Only windowZone uses these, for the bounds of windows as the clocks of their own zone, or of another, show them.
 	boundInOwnZone
 	boundInOtherZone
-	fromFraction // a parameter that textFlow follows
+	boundOnOwnDate // in another zone, in which it has the same date
+	fromFraction   // a parameter that textFlow follows
 )
 
 func (o origin) isLocal() bool { return o&fromLocal != 0 || o&(fromZoneless|fromUTC) == fromZoneless }

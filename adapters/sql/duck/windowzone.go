@@ -1,9 +1,12 @@
 package duck
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -41,44 +44,94 @@ func (r *run) checkWindowZones(parsed node) {
 	plan.walk(func(op node) {
 		if zone := tableOf(op).zone; zone != "" && !checked[zone] {
 			checked[zone] = true
-			r.checkWindows(plan, zone)
+			r.checkWindows(parsed, plan, zone)
 		}
 	})
 }
 
 // checkWindows is checkWindowZones for the windows of one zone.
-func (r *run) checkWindows(plan node, zone string) {
-	w := &windowZone{lineage: newLineage(), zone: zone}
+func (r *run) checkWindows(parsed, plan node, zone string) {
+	if sameName(zone, r.zone) || (isUTC(zone) && isUTC(r.zone)) {
+		return
+	}
+	w := traceWindows(parsed, plan, zone, boundInOtherZone)
+	if w.isMisread || w.comparesLocalStart {
+		shown := r.originOfBounds(zone)
+		if shown == boundInOwnZone {
+			return
+		}
+		w = traceWindows(parsed, plan, zone, shown)
+	}
+	if w.isMisread {
+		r.reject(fmt.Sprintf(messageWindowZone, zone))
+	}
+	if w.comparesLocalStart {
+		r.reject(messageLocalStart)
+	}
+}
+
+// originOfBounds returns how the statement's zone shows the bounds of the windows of another zone that it has read.
+// Midnight in New York, for example, has the same date in UTC.
+func (r *run) originOfBounds(zone string) origin {
+	bounds := map[string]bool{}
+	for _, t := range r.aggregates {
+		if t.zone != zone || !isWindowBound(t, 0) {
+			continue
+		}
+		for _, group := range *t.held.Load() {
+			for i := range group.Columns[0].Len() {
+				bounds[strconv.FormatInt(group.Columns[0].At(i), 10)] = true
+				bounds[strconv.FormatInt(int64(group.Measures[t.columns[1].measure-1][i]), 10)] = true
+			}
+		}
+	}
+	same, _, _ := r.db.query(fmt.Sprintf(`SELECT CASE WHEN count(*) FILTER (own <> shown) = 0 THEN 'time'
+			WHEN bool_and(own::DATE = shown::DATE) THEN 'date' ELSE '' END
+		FROM (SELECT timezone(%s, bound) AS own, timezone(%s, bound) AS shown
+			FROM (SELECT make_timestamptz(unnest(%s::BIGINT[])) AS bound))`, quoteString(zone), quoteString(r.zone),
+		quoteString("["+strings.Join(slices.Collect(maps.Keys(bounds)), ",")+"]")))
+	switch same {
+	case "time":
+		return boundInOwnZone
+	case "date":
+		return boundOnOwnDate
+	}
+	return boundInOtherZone
+}
+
+// traceWindows follows the bounds of the windows of a zone, which have the origin shown, through a plan.
+func traceWindows(parsed, plan node, zone string, shown origin) *windowZone {
+	w := &windowZone{lineage: newLineage(), formatsDates: formatsOnlyDates(parsed)}
 	w.originOf = w.follow
 	w.boundsOf = func(call node) origin {
 		if tableOf(call).zone != zone {
 			return 0
 		}
-		return w.shownIn(r.zone)
+		return shown
 	}
 	w.operator(plan)
-	if w.isMisread {
-		r.reject(fmt.Sprintf(messageWindowZone, zone))
-	}
-	if w.comparesLocalStart && w.shownIn(r.zone) == boundInOtherZone {
-		r.reject(messageLocalStart)
-	}
+	return w
 }
+
+// formatsOnlyDates reports whether all lambdas of a statement's plan that get a time are those of to_char with the
+// format of a date. The plan itself does not show that, since the macro has a branch for each pattern.
+func formatsOnlyDates(parsed node) bool {
+	isToChar := func(n node) bool { return bucketName(n) == "to_char" }
+	return parsed.contains(isToChar) && !parsed.contains(func(n node) bool {
+		showsClock := isToChar(n) && clockPatterns.MatchString(cmp.Or(stringOf(n.item(keyChildren, 1)), "HH"))
+		return showsClock || n.text(keyClass) == "LAMBDA"
+	})
+}
+
+// clockPatterns matches the formats of to_char that show the hour or the zone.
+var clockPatterns = regexp.MustCompile(`(?i)HH|MI|SSSS|[AP]\.?M|TZ|OF`)
 
 // windowZone follows the bounds of the windows of one zone through a plan.
 type windowZone struct {
 	*lineage
-	zone               string
+	formatsDates       bool // see formatsOnlyDates
 	isMisread          bool // a calendar part is taken in another zone
 	comparesLocalStart bool // with an instant
-}
-
-// shownIn returns the origin of a bound in a zone.
-func (w *windowZone) shownIn(zone string) origin {
-	if sameName(zone, w.zone) || (isUTC(zone) && isUTC(w.zone)) {
-		return boundInOwnZone
-	}
-	return boundInOtherZone
 }
 
 // follow returns whether an expression is such a bound, and in which zone.
@@ -94,15 +147,19 @@ func (w *windowZone) follow(n node) (from origin) {
 	default:
 		from = w.followOperands(n)
 	}
-	from &= boundInOwnZone | boundInOtherZone | fromLocal
+	from &= boundInOwnZone | boundInOtherZone | boundOnOwnDate | fromLocal
+	if from&boundOnOwnDate != 0 && shiftFunctions[n.text(keyName)] { // A second before the end of a day may be in the next.
+		from |= boundInOtherZone
+	}
 	switch kind := typeOf(n); {
 	case from == 0:
 	case isConversion(n) && kind != typeInstant: // The statement names the zone that it means.
 		return boundInOwnZone
 	case isConversion(n):
 		return from &^ fromLocal
+	case formatsInstant(n):
 	case takesCalendarPart(n):
-		w.isMisread = w.isMisread || from&boundInOtherZone != 0
+		w.noteUse(from, takesOnlyDate(n) || (w.parameter != 0 && w.formatsDates))
 	case n[keyLeft] != nil, n[keyLower] != nil, strings.HasPrefix(n.text(keyType), "COMPARE_"):
 		w.checkComparison(n, from)
 	case kind == "", kind == "VARCHAR", kind == "LIST", kind == "STRUCT", strings.HasPrefix(kind, "TIMESTAMP"):
@@ -128,6 +185,39 @@ func (w *windowZone) followOperands(n node) (from origin) {
 	return from
 }
 
+// noteUse records that the calendar of a value with this origin is used: only its date, or also its time of day.
+func (w *windowZone) noteUse(from origin, onlyDate bool) {
+	w.isMisread = w.isMisread || from&boundInOtherZone != 0 || (from&boundOnOwnDate != 0 && !onlyDate)
+}
+
+// shiftFunctions move a time by an interval.
+var shiftFunctions = setOf("+ - add subtract date_add")
+
+// formatOf returns the constant format of a call of strftime in a plan, or else "".
+func formatOf(call node) string {
+	if call.text(keyName) != "strftime" {
+		return ""
+	}
+	return cmp.Or(firstString(call), call.item(keyChildren, 1).child(keyValue).text(keyValue))
+}
+
+// instantFormat matches the formats of strftime that name their zone, and so are right in any.
+var instantFormat = regexp.MustCompile(`%H.*(Z|%z|UTC)$`)
+
+func formatsInstant(n node) bool { return instantFormat.MatchString(formatOf(n)) }
+
+// takesOnlyDate reports whether an expression that takesCalendarPart is the same at all times of a day.
+func takesOnlyDate(n node) bool {
+	switch name := n.text(keyName); name {
+	case "strftime":
+		return formatOf(n) != "" && formatWidth(formatOf(n)) == day
+	case "date_part", "datepart", "date_trunc", "datetrunc":
+		return units[strings.TrimSuffix(strings.ToLower(firstString(n)), "s")] == day
+	default:
+		return typeOf(n) == "DATE" || units[name] == day
+	}
+}
+
 func takesCalendarPart(n node) bool {
 	if kind := typeOf(n); kind == "DATE" || kind == "TIME" {
 		return true
@@ -142,8 +232,25 @@ func (w *windowZone) checkComparison(comparison node, from origin) {
 		hasDate = hasDate || isDate(operand)
 		hasInstant = hasInstant || typeOf(operand) == typeInstant
 	})
-	w.isMisread = w.isMisread || (hasDate && from&boundInOtherZone != 0)
+	if hasDate {
+		w.noteUse(from, splitsAtMidnight(comparison))
+	}
 	w.comparesLocalStart = w.comparesLocalStart || (hasInstant && !hasDate && from&fromLocal != 0)
+}
+
+// splitsAtMidnight reports whether a comparison is such as time >= date or time < date.
+func splitsAtMidnight(comparison node) bool {
+	left, right := comparison.child(keyLeft), comparison.child(keyRight)
+	if left == nil {
+		left, right = comparison.item(keyChildren, 0), comparison.item(keyChildren, 1)
+	}
+	switch comparison.text(keyType) {
+	case "COMPARE_GREATERTHANOREQUALTO", "COMPARE_LESSTHAN":
+		return isDate(right)
+	case "COMPARE_LESSTHANOREQUALTO", "COMPARE_GREATERTHAN":
+		return isDate(left)
+	}
+	return false
 }
 
 var calendarUnit = regexp.MustCompile(`(?i)^(day|week|month|quarter|year)s?$`)
