@@ -69,7 +69,7 @@ func (c *computation) result() (Result, error) {
 	}
 	c.Settle(0)
 	f := newFinisher(c.request)
-	f.exact, f.before = c.exact, c.before
+	f.exact, f.before, f.ended = c.exact, c.before, c.ended
 	result, err := f.finish(c.kept, c.extent)
 	result.SamplesRead, result.Truncated = c.samplesRead, c.truncated
 	result.IsEmpty = len(c.kept) == 0
@@ -84,7 +84,10 @@ type computation struct {
 	kept    []Group
 	extent  extent
 	exact   *quantiles
-	before  map[string][]Value // see readEarlier
+
+	before       map[string][]Value          // see readEarlier
+	oldestBefore metric.Timestamp            // the oldest of the last samples that before comes from
+	ended        map[string]metric.Timestamp // see readEnded
 
 	samplesRead int64
 	bytes       int64 // memory of the tables that kept comes from
@@ -137,7 +140,10 @@ func (c *computation) run() error {
 	if err := c.chooseGroups(); err != nil {
 		return err
 	}
-	return c.readEarlier()
+	if err := c.readEarlier(); err != nil {
+		return err
+	}
+	return c.readEnded()
 }
 
 // read does one round, after releasing what is not kept of the earlier ones.

@@ -68,7 +68,7 @@ func (c *computation) readEarlier() error {
 	if err != nil {
 		return err
 	}
-	c.before = map[string][]Value{}
+	c.before, c.oldestBefore = map[string][]Value{}, metric.TimestampMax
 	byWindow := map[metric.Timestamp][][]string{}
 	for _, g := range inOrderOf(awaited, newest.Groups) {
 		last := g.Cells[0].Partial.Details().Ends.Last
@@ -79,7 +79,7 @@ func (c *computation) readEarlier() error {
 				values[i] = Value{Aggregation: f, Number: last.Value}
 			}
 		}
-		c.before[groupKey(g.Tags)] = values
+		c.before[groupKey(g.Tags)], c.oldestBefore = values, min(c.oldestBefore, last.At)
 		start := c.request.repeated.Start(last.At)
 		byWindow[start] = append(byWindow[start], g.Tags)
 	}

@@ -2,6 +2,7 @@ package aggregate_test
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,6 +51,39 @@ func TestPreviousRepeatsWhatHolds(t *testing.T) {
 			t.Errorf("without hold, ranked by %v: %v, want %v", ranking, err, aggregate.ErrSilentGroups)
 		}
 	}
+}
+
+func TestPreviousWithoutHoldStopsWhereSeriesEnd(t *testing.T) {
+	const stale = 0 // stands for a stale marker
+	f := func(name string, req aggregate.Request, want string, series ...[]float64) {
+		t.Helper()
+		var all []trace
+		for host, pairs := range series {
+			one := hourly(t, strconv.Itoa(host), pairs...)
+			if i := slices.Index(one.values, stale); i >= 0 {
+				one.values[i] = metric.StaleMarker
+			}
+			all = append(all, one)
+		}
+		if got := numbers(t, req, all...); got != want {
+			t.Errorf("%s: %s, want %s", name, got, want)
+		}
+	}
+	grouped := repeating(t, "max", 0)
+	f("replaced", grouped, "5 null null null 7 7 7 7", []float64{1, 5, 2, stale}, []float64{2, 7})
+	f("ends later", grouped, "5 5 null null", []float64{1, 5, 30, stale})
+	f("ends with a window", grouped, "5 5 null null", []float64{1, 5, 48, stale})
+	f("returns", grouped, "5 5 6 6", []float64{1, 5, 2, stale, 50, 6})
+	f("ends after the range", grouped, "5 5 5 5", []float64{1, 5, 100, stale})
+
+	all := between(t, 0, 96, 24, "max")
+	all.Fill = aggregate.FillPrevious
+	f("ended before", all, "null null null null", []float64{-900, 5, -899, stale})
+	f("unchanged", all, "5 5 5 5", []float64{-900, 5})
+	f("another continues", all, "7 7 7 7", []float64{1, 5, 2, stale}, []float64{2, 7})
+	all.Now = metric.Timestamp(48 * hour)
+	f("future", all, "5 5 5! 5!", []float64{1, 5})
+	f("future, after the end", all, "5 null null! null!", []float64{1, 5, 2, stale})
 }
 
 // TestRepeatedGroupIsTheSameAlone compares each group with the result of a request that selects only its series.

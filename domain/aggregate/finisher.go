@@ -25,6 +25,8 @@ type finisher struct {
 	empty        bool               // no window at all
 	resultGroups []Group            // the groups of the result
 	before       map[string][]Value // by group, the last non-empty window before the range; for FillPrevious
+
+	ended map[string]metric.Timestamp // by group, the window from which on its last value is not repeated
 }
 
 func newFinisher(req Request) *finisher {

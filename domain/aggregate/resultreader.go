@@ -56,7 +56,7 @@ func (r *ResultReader) NextGroup() bool {
 	r.group, r.groups = r.groups[0], r.groups[1:]
 	r.cell, r.next, r.filling = 0, r.first, false
 	r.rates, r.holds = readerOf(r.group.Timeline), readerOf(r.group.Holds)
-	if r.exact != nil || r.before != nil {
+	if r.exact != nil || r.before != nil || r.ended != nil {
 		r.key = groupKey(r.group.Tags)
 	}
 	for i, key := range r.query.groupBy {
@@ -216,7 +216,7 @@ func (r *ResultReader) rate(i int, w period, hasSamples bool) (v Value, err erro
 // fillWindow sets the values of a window without samples.
 func (r *ResultReader) fillWindow() {
 	r.Values = r.filler
-	if r.filling {
+	if r.filling && !r.hasEnded() {
 		return
 	}
 	r.filling = true
@@ -225,13 +225,19 @@ func (r *ResultReader) fillWindow() {
 	}
 }
 
+// hasEnded reports whether the window lies after the end of all series of the group.
+func (r *ResultReader) hasEnded() bool {
+	end, ends := r.ended[r.key]
+	return ends && r.Start >= end && r.cell == len(r.group.Cells)
+}
+
 // filled returns the value of the aggregation i in a window that has none.
 func (r *ResultReader) filled(i int) Value {
 	fn := r.aggregations[i]
 	switch {
 	case fn == Count, r.fill == FillZero && fillsWithZero(fn), r.fill == FillPrevious && fn.isAmount():
 		return Value{Aggregation: fn}
-	case r.fill != FillPrevious || !fn.repeats():
+	case r.fill != FillPrevious || !fn.repeats() || r.hasEnded():
 	case r.cell > 0:
 		return r.cells[i]
 	case r.before[r.key] != nil:
