@@ -148,7 +148,8 @@ func (w *windowZone) follow(n node) (from origin) {
 		from = w.followOperands(n)
 	}
 	from &= boundInOwnZone | boundInOtherZone | boundOnOwnDate | fromLocal
-	if from&boundOnOwnDate != 0 && shiftFunctions[n.text(keyName)] { // A second before the end of a day may be in the next.
+	if from&boundOnOwnDate != 0 &&
+		shiftFunctions[n.text(keyName)] { // A second before the end of a day may be in the next.
 		from |= boundInOtherZone
 	}
 	switch kind := typeOf(n); {
