@@ -368,7 +368,7 @@ paths:
       security: &agents [{token: []}, {influx: []}, {basic: []}]
       parameters:
         - {name: org, in: query, schema: {type: string}, description: Ignored}
-        - {name: bucket, in: query, schema: {type: string}, description: Ignored}
+        - {name: bucket, in: query, schema: {type: string}, description: Becomes a tag only where buckets share a series}
         - {name: precision, in: query, schema: {type: string, enum: [n, ns, u, us, ms, s, m, h], default: ns}}
         - $ref: "#/components/parameters/timeout"
       requestBody: {$ref: "#/components/requestBodies/Lines"}
