@@ -81,8 +81,9 @@ func (r *run) widenBareDecimals(parsed node, text string) error {
 	if err := cmp.Or(err, r.keepNames(parsed, isBare)); err != nil {
 		return err
 	}
+	isWidened := throughAliases(parsed, isBare)
 	for _, call := range parsed.find(func(n node) bool { return sameName(n.text(keyFunctionName), "round") }) {
-		if len(call.list(keyChildren)) == 2 && hasTypeOf(call.item(keyChildren, 0), isBare) {
+		if len(call.list(keyChildren)) == 2 && hasTypeOf(call.item(keyChildren, 0), isWidened) {
 			call[keyFunctionName] = "round_decimal"
 		}
 	}
@@ -92,6 +93,30 @@ func (r *run) widenBareDecimals(parsed node, text string) error {
 	}
 	parsed[mustRender] = true
 	return nil
+}
+
+// aliasLevelsMax bounds the subqueries through which throughAliases follows an expression.
+const aliasLevelsMax = 8
+
+// throughAliases extends matches to the references to columns that have the type of a match. It ignores scopes, so
+// that must hold for all expressions with the column's name.
+func throughAliases(parsed node, matches func(node) bool) func(node) bool {
+	aliased := map[string][]node{}
+	parsed.walk(func(n node) {
+		if alias := n.text(keyAlias); alias != "" && n.text(keyClass) != "" {
+			aliased[foldCase(alias)] = append(aliased[foldCase(alias)], n)
+		}
+	})
+	names := map[string]bool{}
+	extended := func(n node) bool { return matches(n) || names[foldCase(lastName(n))] }
+	for range aliasLevelsMax {
+		next := map[string]bool{}
+		for name, expressions := range aliased {
+			next[name] = !slices.ContainsFunc(expressions, func(n node) bool { return !hasTypeOf(n, extended) })
+		}
+		names = next
+	}
+	return extended
 }
 
 // keepsDouble has the functions that return a DOUBLE if an argument is one.

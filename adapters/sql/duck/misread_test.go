@@ -53,6 +53,7 @@ func TestResultIsWhatWasWritten(t *testing.T) {
 	f("SELECT CAST(0.0004 AS DECIMAL), ([0.0004]::numeric[])[1], 0.0004::DECIMAL(18,3)", "0.0004,0.0004,0.000")
 	f("SELECT round(1.005::numeric, 2), round(-1.005::numeric, 2), round(1.00499::numeric, 2)", "1.01,-1.01,1.0")
 	f("SELECT round((avg(value) * 0.05025)::numeric, 2), round(min(value::numeric) * 0.1005, 2) FROM mem", "1.01,1.01")
+	f("WITH a AS (SELECT 1.005::numeric AS x), b AS (SELECT -x AS y FROM a) SELECT round(b.y, 2) FROM b", "-1.01")
 
 	const local = "SELECT count(*) FROM mem WHERE "
 	f(local+"local_time(time, 'Asia/Tokyo') > '1970-01-01 00:00:00+09'", "rejected: omit the offset")
