@@ -104,7 +104,7 @@ func textsOfPlans() (list []permitted) {
 
 // farFuture returns the releases that stored a sample of the year 2199 by default.
 func farFuture() (list []permitted) {
-	const releases = "301cb36 03c388b 078e8c6 5060d31 b49fa00 135d3516 cb5d82e3 34d7c841 a1cfe700 e503ac19 de795123 695281ac"
+	const releases = "301cb36 078e8c6 5060d31 b49fa00 135d3516 cb5d82e3 34d7c841 a1cfe700 e503ac19 de795123 695281ac"
 	for release := range strings.FieldsSeq(releases) {
 		list = append(list,
 			permitted{release, "POST /metrics\n" + `{"metric_name":"forecast"`, "", "FUTURE_MAX is five years"},
