@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds the server of a commit, such as a release: tests/build-release.sh COMMIT FILE
+# FILE-level6 is the same with the highest format level 6, and stands in for earlier releases.
 set -euo pipefail
 commit=$1 file=$2
 [[ $file == /* ]] || file=$PWD/$file
@@ -12,4 +13,7 @@ source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -f - -C "$source"
 cd "$source"
-go build -ldflags "-w -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=release-${commit:0:12}" -o "$file" .
+module=github.com/raftmetrics/raftmetrics
+flags="-w -X $module/bootstrap.tagged=release-${commit:0:12}"
+go build -ldflags "$flags -X $module/application/cluster/meta.supported=6" -o "$file-level6" .
+go build -ldflags "$flags" -o "$file" .

@@ -177,8 +177,8 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// checkStored starts the program twice on a directory. The first run writes and flushes at the release's format level,
-// at which a cluster may stay for ever. The second reads those files, and raises the level.
+// checkStored starts the program twice on a directory. The first run raises the format level to the minimum, and writes
+// and flushes at that level. The second reads those files, and raises the level to the highest one.
 func checkStored(t *testing.T, folder, data string, recorded []exchange, backlog []int64) {
 	t.Helper()
 	monitored := loadMonitoring(t, folder)
@@ -198,6 +198,9 @@ func checkStored(t *testing.T, folder, data string, recorded []exchange, backlog
 	s := start()
 	deps.awaitSent(t, backlog)
 	level := s.formatLevel(t)
+	if level < int(cluster.LevelMin) {
+		t.Errorf("the node serves at format level %d", level)
+	}
 	s.expectRecorded(t, folder, recorded, "after the start")
 	s.succeed(t, writeLater, "POST /cluster/flush")
 	s.expectLater(t, "after the flush")

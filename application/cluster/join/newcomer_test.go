@@ -166,8 +166,10 @@ func TestAControlNodeFoundsACluster(t *testing.T) {
 		silent := contact.EXPECT().Introduce(gomock.Any(), worker.Address()).
 			Return(outbound.Introduction{}, errors.New("connection refused"))
 		contact.EXPECT().Introduce(gomock.Any(), worker.Address()).After(silent.Call).
-			Return(outbound.Introduction{Node: worker.ID(), Role: worker.Role(), Incarnation: worker.Incarnation()},
-				nil)
+			Return(outbound.Introduction{
+				Node: worker.ID(), Role: worker.Role(), Incarnation: worker.Incarnation(),
+				Settings: cluster.Settings{FormatLevel: cluster.LevelMin},
+			}, nil)
 		if err := n.Wait(t.Context()); err != nil || r.membership.ClusterID == "" {
 			t.Fatalf("Wait=%v, membership=%+v", err, r.membership)
 		}

@@ -147,9 +147,11 @@ func TestFounderWaitsForEveryHost(t *testing.T) {
 	})
 }
 
-// TestFounderPlacesAsAllNodesDo checks that a cluster has the newest shard map only if all its first nodes know it.
-func TestFounderPlacesAsAllNodesDo(t *testing.T) {
-	for level, version := range map[cluster.FormatLevel]int{0: 1, 2: 1, 3: 2, 4: 2} {
+// TestFounderWritesWhatAllNodesRead checks the level of a new cluster. It is not founded with a node that is too old.
+func TestFounderWritesWhatAllNodesRead(t *testing.T) {
+	for level, want := range map[cluster.FormatLevel]cluster.FormatLevel{
+		0: 0, cluster.LevelMin - 1: 0, cluster.LevelMin: cluster.LevelMin, meta.FormatLevel() + 1: meta.FormatLevel(),
+	} {
 		contact := outboundmock.NewMockRecruiter(gomock.NewController(t))
 		self, err := cluster.NewNode(states.ID(t, "control"), cluster.Control, "control:1", 1)
 		if err != nil {
@@ -162,8 +164,8 @@ func TestFounderPlacesAsAllNodesDo(t *testing.T) {
 		f := join.NewFounder(self, []string{"b:1"}, states.New(t, "a").Blueprint(), "duckdb", contact, states.Clock{},
 			states.Clock{})
 		state, err := f.Round(t.Context())
-		if err != nil || state.Blueprint().Shards.Version() != version {
-			t.Errorf("with a node of level %d: %+v, %v; want version %d of the shard map", level, state, err, version)
+		if (err != nil) != (want == 0) || (err == nil && state.FormatLevel() != want) {
+			t.Errorf("with a node of level %d: %+v, %v; want level %d", level, state, err, want)
 		}
 	}
 }
