@@ -172,7 +172,8 @@ func closeListener(listener net.Listener) error {
 func (n *Node) buildServer() (err error) {
 	options := link.ServerOptions{
 		Keyring: n.keyring, Log: n.logger, Refresh: n.refreshMembers,
-		Acceptors: map[link.Purpose]func(context.Context, *link.Conn){},
+		IsStarting: func() bool { return n.member.Load() == nil },
+		Acceptors:  map[link.Purpose]func(context.Context, *link.Conn){},
 	}
 	for _, p := range []link.Purpose{link.RPC, link.Proposals, link.Raft, link.Snapshot} {
 		options.Acceptors[p] = n.accept
@@ -239,9 +240,5 @@ func (n *Node) refreshMembers(ctx context.Context) error {
 	return meta.ErrNotAdopted // The stored list may lack newer members, which must not be told that they were removed.
 }
 
-// accept serves a connection of another node.
-func (n *Node) accept(ctx context.Context, conn *link.Conn) {
-	if m := n.member.Load(); m != nil {
-		m.accept(ctx, conn)
-	}
-}
+// accept serves a connection of another node. There are none before this node is a member.
+func (n *Node) accept(ctx context.Context, conn *link.Conn) { n.member.Load().accept(ctx, conn) }

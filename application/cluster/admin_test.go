@@ -407,6 +407,7 @@ func (n *simNode) adminThrough(peers outbound.Peers) *admin.Service {
 		Health: states.Healthy{},
 		Self:   n.node().ID(), View: n.view, Peers: peers, Replicas: n, Recruiter: n.recruiter,
 		RepairAfter: lead.RepairAfterDefault, Timer: n, SecretOfNodes: true,
+		Search: meta.NewSearch(states.MetaReplica(0)),
 	})
 }
 

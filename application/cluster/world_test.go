@@ -159,10 +159,11 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 	n.locator.Connect(n, n, n.balancer, nil) // Replicas matter only after Blocked.
 	n.host = states.Host{Free: new(int64(len(n.name))), Sealed: cluster.Upkeep{SealedFiles: len(n.name)}}
 	replies := member.NewReplies(n, outbound.RetentionTime{})
+	search := meta.NewSearch(states.MetaReplica(0))
 	n.heartbeat = member.NewHeartbeat(member.HeartbeatConfig{
 		Self: self, View: n.view, Peers: n, Replies: replies, Replicas: n, Sync: n.replicaSync,
-		Leadership: n.leadership,
-		Locator:    n.locator, Witness: retention.NewWitness(retention.WitnessConfig{Clock: n, Replies: replies}),
+		Leadership: n.leadership, Search: search,
+		Locator: n.locator, Witness: retention.NewWitness(retention.WitnessConfig{Clock: n, Replies: replies}),
 		Host:        &n.host,
 		RepairAfter: lead.RepairAfterDefault, Clock: n, Timer: n, Observer: report,
 	})
@@ -177,6 +178,7 @@ func (n *simNode) begin(founding []byte, state *cluster.State) {
 		Self:          self.Node,
 		View:          n.view,
 		Peers:         n,
+		Search:        search,
 		Replicas:      n,
 		Recruiter:     n.recruiter,
 		Prober:        n,

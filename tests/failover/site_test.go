@@ -66,6 +66,11 @@ func (s *site) start() {
 		m.start()
 	}
 	s.awaitReady()
+	s.awaitLeaders()
+}
+
+// awaitLeaders returns once the leaders are where they stay.
+func (s *site) awaitLeaders() {
 	s.await(func(ctx context.Context) error {
 		var view fleet.View
 		if err := s.machines[0].client.Get(ctx, "/cluster", &view); err != nil {

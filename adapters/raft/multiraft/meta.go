@@ -3,6 +3,7 @@ package multiraft
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -17,6 +18,19 @@ func (n *Node) ProposeMeta(ctx context.Context, command []byte) ([]byte, error) 
 func (n *Node) LeadsMeta() bool {
 	g := n.group(MetaGroup)
 	return g != nil && g.status().Settled
+}
+
+// MetaLeader returns the leader of the meta group, or 0 if this node has no voter that knows one. A learner holds on to
+// its last leader.
+func (n *Node) MetaLeader() cluster.ReplicaID {
+	g := n.group(MetaGroup)
+	if g == nil {
+		return 0
+	}
+	if status := g.status(); status.Voter {
+		return cluster.ReplicaID(status.Leader)
+	}
+	return 0
 }
 
 // DurableMeta implements outbound.MetaGroup.

@@ -21,6 +21,7 @@ const (
 	NoAdoption     Reason = "no_adoption"            // the node cannot be adopted: it has no secret
 	NotServed      Reason = "not_served"             // the node accepts no connections of this purpose
 	Busy           Reason = "busy"                   // too many connections, or the node is changing its identity
+	Starting       Reason = "starting"               // the node is opening its data
 	Stopping       Reason = "stopping"               // the node is shutting down
 	Malformed      Reason = "malformed"              // the other end breaks the protocol
 	Rejected       Reason = "refused"                // any other reason, given in the message

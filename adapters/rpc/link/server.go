@@ -29,6 +29,9 @@ type ServerOptions struct {
 	// Refresh, if not nil, fetches the latest member list. It is called before rejecting an unlisted node that holds
 	// the cluster key, because the node may have just joined.
 	Refresh func(context.Context) error
+	// IsStarting, if not nil, reports that the acceptors cannot serve yet. Links are then rejected in the handshake, so
+	// that the other end knows that none of its requests has arrived.
+	IsStarting func() bool
 }
 
 // Server accepts links. Mount it as the http.Handler of Path, outside of any middleware that limits or buffers
@@ -157,6 +160,8 @@ func levelOf(err error) zerolog.Level {
 	switch {
 	case errors.Is(err, io.EOF): // The client has hung up, as it does when it no longer needs a check of the path.
 		return zerolog.DebugLevel
+	case ReasonOf(err) == Starting:
+		return zerolog.DebugLevel
 	case ReasonOf(err) == NotAdopted: // expected while a cluster is being founded
 		return zerolog.InfoLevel
 	}
@@ -189,6 +194,9 @@ func (s *Server) handshake(x *exchange) (Peer, error) {
 		if err == nil {
 			host, _, _ := net.SplitHostPort(x.RemoteAddr().String()) // only for a message
 			err = s.options.Keyring.admitCaller(p, host)
+		}
+		if err == nil && s.options.IsStarting != nil && s.options.IsStarting() {
+			err = Reject(Starting, "node %s is starting", self.ID())
 		}
 		if err == nil {
 			err = s.addPeerConn(p)

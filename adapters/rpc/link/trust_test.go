@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
@@ -117,4 +118,18 @@ func TestRecentlyJoinedNodeIsAccepted(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = c.Close()
+}
+
+// TestStartingNodeRejectsLinks checks that no request can be sent to a node that would not respond to it.
+func TestStartingNodeRejectsLinks(t *testing.T) {
+	var isStarting atomic.Bool
+	isStarting.Store(true)
+	s := serve(t, link.ServerOptions{Keyring: ring(t, "server", 7, key(1)), IsStarting: isStarting.Load})
+	dialer := &link.Dialer{Keyring: ring(t, "client", 9, key(1))}
+	_, err := dial(t, dialer, s, "server")
+	wantReason(t, err, link.Starting)
+	isStarting.Store(false)
+	if _, err := dial(t, dialer, s, "server"); err != nil {
+		t.Errorf("after the start: %v", err)
+	}
 }

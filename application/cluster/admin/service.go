@@ -41,6 +41,7 @@ type Config struct {
 	Self      cluster.NodeID
 	View      *meta.View
 	Peers     outbound.Peers
+	Search    *meta.Search
 	Replicas  outbound.ReplicaStatus
 	Recruiter *join.Recruiter
 	Prober    outbound.MemberProber
@@ -94,6 +95,25 @@ func (s *Service) propose(ctx context.Context, c meta.Command) error {
 
 // proposeFor is propose, and returns the epoch of the state after the change.
 func (s *Service) proposeFor(ctx context.Context, c meta.Command) (epoch uint64, err error) {
+	epoch, err = s.send(ctx, c, endsChange)
+	if errors.Is(err, outbound.ErrAmbiguous) {
+		return 0, errInDoubt.WithCause(err)
+	}
+	return epoch, err
+}
+
+// currentEpoch returns the epoch of the leader's state, by a command that changes nothing. So it can be repeated
+// whatever became of it.
+func (s *Service) currentEpoch(ctx context.Context) (uint64, error) {
+	state, err := s.state()
+	if err != nil {
+		return 0, err
+	}
+	return s.send(ctx, meta.Command{FormatLevel: state.FormatLevel()}, isRejection)
+}
+
+// send has the leader propose a command, and returns the epoch of the state after it.
+func (s *Service) send(ctx context.Context, c meta.Command, isFinal func(error) bool) (epoch uint64, err error) {
 	data, err := meta.EncodeCommand(c)
 	if err != nil {
 		return 0, err
@@ -101,13 +121,10 @@ func (s *Service) proposeFor(ctx context.Context, c meta.Command) (epoch uint64,
 	ctx, cancel := context.WithTimeout(ctx, lead.ProposalMax)
 	defer cancel()
 	var outcome []byte
-	_, err = s.atLeader(ctx, func(node cluster.NodeID) (err error) {
+	_, err = s.atLeader(ctx, isFinal, func(node cluster.NodeID) (err error) {
 		outcome, err = s.Peers.At(node).ProposeMeta(ctx, data)
 		return err
 	})
-	if errors.Is(err, outbound.ErrAmbiguous) {
-		return 0, errInDoubt.WithCause(err)
-	}
 	if err != nil {
 		return 0, err
 	}
@@ -118,30 +135,42 @@ func (s *Service) proposeFor(ctx context.Context, c meta.Command) (epoch uint64,
 func (s *Service) reports(ctx context.Context) (leader cluster.NodeID, reports []outbound.HeardReport, err error) {
 	ctx, cancel := context.WithTimeout(ctx, reportsMax)
 	defer cancel()
-	leader, err = s.atLeader(ctx, func(node cluster.NodeID) (err error) {
+	leader, err = s.atLeader(ctx, isRejection, func(node cluster.NodeID) (err error) {
 		reports, err = s.Peers.At(node).Reports(ctx)
 		return err
 	})
 	return leader, reports, err
 }
 
-// atLeader calls the members of the meta group in turn until one of them accepts the call, and returns that node. It
-// retries while the members are unavailable. After any other error, and if the call may have had an effect, it returns
-// the error.
-func (s *Service) atLeader(ctx context.Context, call func(cluster.NodeID) error) (cluster.NodeID, error) {
-	state, err := s.state()
-	if err != nil {
-		return cluster.NodeID{}, err
-	}
+// isRejection reports whether a call has failed for another reason than the lack of a leader or of time.
+func isRejection(err error) bool {
+	kind := fault.KindOf(err)
+	return kind != fault.Unavailable && kind != fault.Timeout && kind != fault.Canceled
+}
+
+// endsChange reports whether a change must not be sent again after this error.
+func endsChange(err error) bool {
+	return errors.Is(err, outbound.ErrAmbiguous) || isRejection(err)
+}
+
+// atLeader calls the members of the meta group in turn until a call succeeds or its error isFinal, and returns that
+// node. It searches again until ctx ends.
+func (s *Service) atLeader(
+	ctx context.Context, isFinal func(error) bool, call func(cluster.NodeID) error,
+) (cluster.NodeID, error) {
 	for {
-		for _, node := range state.MetaNodes() {
-			err = call(node)
-			switch {
-			case err == nil:
-				return node, nil
-			case errors.Is(err, outbound.ErrAmbiguous), fault.KindOf(err) != fault.Unavailable && ctx.Err() == nil:
-				return node, err
+		state, err := s.state()
+		if err != nil {
+			return cluster.NodeID{}, err
+		}
+		node, err := s.Search.Round(state, func(node cluster.NodeID) error {
+			if ctx.Err() != nil {
+				return outbound.ErrNotProposed // The search must not take this node for unreachable.
 			}
+			return call(node)
+		}, isFinal)
+		if !node.IsZero() {
+			return node, err
 		}
 		select {
 		case <-ctx.Done():

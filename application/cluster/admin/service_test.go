@@ -42,7 +42,7 @@ func service(t *testing.T) (*admin.Service, *meta.View, *outboundmock.MockNode) 
 		Health: states.Healthy{},
 		Self:   states.ID(t, "d"), View: view, Peers: &states.Members{Any: node}, Replicas: shards,
 		RepairAfter: time.Minute, Timer: states.Clock{},
-		Locator: locator,
+		Locator: locator, Search: meta.NewSearch(states.MetaReplica(0)),
 	}), view, node
 }
 
@@ -67,6 +67,29 @@ func TestAProposalIsRepeatedOnlyIfItWasNotMade(t *testing.T) {
 		t.Errorf("RemoveNode=%v, want the unknown outcome, without advice that is for writes", err)
 	}
 	wantCalled(t, s.Peers, "a", "b", "c")
+}
+
+// TestAReadIsRepeatedWhateverItsOutcome loses more responses than the meta group has members.
+func TestAReadIsRepeatedWhateverItsOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, view, node := service(t)
+		next := view.State().Clone()
+		if err := next.SetFormatLevel(meta.FormatLevel()); err != nil {
+			t.Fatal(err)
+		}
+		view.Update(next)
+		gomock.InOrder(
+			node.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(nil, outbound.ErrAmbiguous).Times(4),
+			node.EXPECT().ProposeMeta(gomock.Any(), gomock.Any()).Return(applied, nil).Times(2),
+		)
+		documents := admin.NewDocuments(s, nil)
+		for range 2 {
+			if err := documents.Fence(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		wantCalled(t, s.Peers, "a", "b", "c", "a", "b", "b")
+	})
 }
 
 func wantCalled(t *testing.T, peers outbound.Peers, names ...string) {

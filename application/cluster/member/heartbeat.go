@@ -88,7 +88,8 @@ type HeartbeatConfig struct {
 	Self       Identity
 	View       *meta.View
 	Peers      outbound.Peers // one of them, perhaps this node, leads the meta group and receives the report
-	*Replies                  // gets the leader's replies
+	Search     *meta.Search
+	*Replies   // gets the leader's replies
 	Replicas   outbound.ReplicaStatus
 	Sync       SyncStatus
 	Leadership *Leadership // knows which Raft groups have reached their placement
@@ -110,7 +111,6 @@ type HeartbeatConfig struct {
 // safe for concurrent use, except Round.
 type Heartbeat struct {
 	HeartbeatConfig
-	leader    cluster.NodeID  // the node that accepted the last report; only Round uses it
 	listed    string          // the address in the cluster state since that had Self.Address; only Round uses it
 	searches  int             // rounds that looked for the leader outside the meta group; only Round uses it
 	timeouts  int             // reports that have timed out since one was accepted; only Round uses it
@@ -198,8 +198,7 @@ func (h *Heartbeat) Refresh(ctx context.Context) error {
 	}
 }
 
-// Round sends one report. It tries the members of the meta group in turn until the leader accepts the report, and
-// begins with the node that accepted the last one.
+// Round sends one report. It tries the members of the meta group in turn until the leader accepts the report.
 func (h *Heartbeat) Round(ctx context.Context) error {
 	state := h.View.State()
 	if state == nil {
@@ -207,37 +206,38 @@ func (h *Heartbeat) Round(ctx context.Context) error {
 	}
 	defer h.watchRepairs()
 	report := h.report(state)
-	var errs []error
+	var reply outbound.ReportReply
 	rejection := ""                   // by a node that may not be the leader
 	called, responded := false, false // other members of the meta group
 	defer func() { h.countRound(!called || responded) }()
-	for _, node := range h.candidates(state) {
-		reply, err := h.send(ctx, node, report)
+	_, err := h.Search.Round(state, func(node cluster.NodeID) (err error) {
+		reply, err = h.send(ctx, node, report)
 		if node != h.Self.Node && slices.Contains(state.MetaNodes(), node) {
 			called, responded = true, responded || wasReached(err)
 		}
-		if err == nil {
-			h.leader, responded = node, true
-			return h.accept(reply)
-		}
-		errs = append(errs, err)
-		kind := fault.KindOf(err)
-		if kind == fault.Conflict || kind == fault.NotFound || kind == fault.Forbidden {
+		if err != nil && (isCertain(err) || fault.KindOf(err) == fault.Forbidden) {
 			rejection = fault.From(err).Message()
 		}
-		if kind == fault.NotFound {
-			h.removed.Store(true)
-			h.Host.Removed()
-		}
-		if kind == fault.Conflict || kind == fault.NotFound {
-			break // these are certain
-		}
+		return err
+	}, isCertain, h.outsider(state)...)
+	if err == nil {
+		responded = true
+		return h.accept(reply)
+	}
+	if fault.KindOf(err) == fault.NotFound {
+		h.removed.Store(true)
+		h.Host.Removed()
 	}
 	if rejection != "" {
 		h.setRejection(rejection)
 	}
 	h.suspectAll(state)
-	return errors.Join(errs...)
+	return err
+}
+
+// isCertain reports whether a report was rejected for a reason that no other node would see differently.
+func isCertain(err error) bool {
+	return fault.KindOf(err) == fault.Conflict || fault.KindOf(err) == fault.NotFound
 }
 
 // IsRemoved reports whether the cluster has responded that this node is no longer a member.
@@ -279,24 +279,21 @@ func (h *Heartbeat) address(state *cluster.State) string {
 	return h.Self.Address
 }
 
-// candidates returns the members of the meta group. The one that accepted the last report comes first. While no
-// leader is known, the other nodes take turns at the end: one may have joined the group while this node was down.
-func (h *Heartbeat) candidates(state *cluster.State) []cluster.NodeID {
-	nodes := state.MetaNodes()
-	if i := slices.Index(nodes, h.leader); i > 0 {
-		nodes[0], nodes[i] = nodes[i], nodes[0]
-	}
+// outsider returns a node outside the meta group, while no leader is known. They take turns: one may have joined the
+// group while this node was down.
+func (h *Heartbeat) outsider(state *cluster.State) []cluster.NodeID {
 	if h.HasLeader() {
-		return nodes
+		return nil
 	}
+	members := state.MetaNodes()
 	others := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n cluster.Node) bool {
-		return n.ID() == h.Self.Node || slices.Contains(nodes, n.ID())
+		return n.ID() == h.Self.Node || slices.Contains(members, n.ID())
 	})
-	if len(others) > 0 {
-		h.searches++
-		nodes = append(nodes, others[h.searches%len(others)].ID())
+	if len(others) == 0 {
+		return nil
 	}
-	return nodes
+	h.searches++
+	return []cluster.NodeID{others[h.searches%len(others)].ID()}
 }
 
 func (h *Heartbeat) send(
@@ -329,8 +326,7 @@ func (h *Heartbeat) send(
 
 // wasReached reports whether the other node was reached, whatever it returned.
 func wasReached(err error) bool {
-	return err == nil || errors.Is(err, outbound.ErrNotProposed) ||
-		fault.KindOf(err) == fault.NotFound || fault.KindOf(err) == fault.Conflict
+	return err == nil || errors.Is(err, outbound.ErrNotProposed) || isCertain(err)
 }
 
 // accept stores the leader's reply.

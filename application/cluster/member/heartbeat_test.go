@@ -49,7 +49,7 @@ func heartbeat(t *testing.T) (*member.Heartbeat, *meta.View, *outboundmock.MockN
 		Self: member.Identity{Node: states.ID(t, "c"), Incarnation: 1, Address: "c:1"}, View: view, Peers: peers,
 		Replies: member.NewReplies(states.Clock{}, outbound.RetentionTime{}), Replicas: shards, Sync: inSync{view},
 		Leadership: member.NewLeadership(view, nil, nil, nil, nil), Locator: locator, Witness: witness,
-		Host:  &states.Host{},
+		Host: &states.Host{}, Search: meta.NewSearch(states.MetaReplica(0)),
 		Clock: states.Clock{}, Timer: states.Clock{},
 	}), view, others
 }
