@@ -162,7 +162,9 @@ func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(
 		})
 		return err
 	}, func(t *target, lo, hi int) error {
-		workload.Yield(workload.PerSeries + hi - lo)
+		if err := workload.YieldUntil(ctx, workload.PerSeries+hi-lo); err != nil {
+			return err
+		}
 		return use(t, loaded[lo:hi])
 	})
 }
@@ -186,7 +188,9 @@ func (r *reader) samplesInSpans(
 	defer batches.close()
 	load := func(batch rows) error { return batches.load(ctx, batch) }
 	return eachBatch(targets, samplesOf, load, func(t *target, lo, hi int) error {
-		workload.Yield(workload.PerSeries + hi - lo)
+		if err := workload.YieldUntil(ctx, workload.PerSeries+hi-lo); err != nil {
+			return err
+		}
 		loaded, err := batches.slice(lo, hi)
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // splitter sorts a write's observations into columns for each shard. Each series is listed once, and its samples are
@@ -68,6 +69,7 @@ func (s *splitter) split(
 	at := uint32(0)
 	for i := range observations {
 		if series := observations[i].Series(); series != last {
+			workload.YieldInWrite(i)
 			at, last = s.locate(shards, numberer, series), series
 			if s.keyBytes > KeyBytesMax {
 				return ErrTooLarge

@@ -18,8 +18,10 @@ const (
 	// othersShare: a node in use always has small queries, which hold up to 1/othersShare of the memory. A query that
 	// fails because it needs that, too, would fail again.
 	othersShare = 16
-	// reserveWaitMax bounds the wait for the initial reservation.
+	// reserveWaitMax bounds the wait for the initial reservation, and each wait for more.
 	reserveWaitMax = 2 * time.Second
+	// accountRetryWait is the pause before the account is asked again. It does not announce that it has more to lend.
+	accountRetryWait = 50 * time.Millisecond
 )
 
 // ErrTableTooLarge is the error of a query that needs more memory than a node's ResultMemory has, ErrMemoryInUse of one
@@ -47,6 +49,8 @@ type pool struct {
 		sync.Mutex
 		free  int64
 		freed chan struct{} // closed when free grows; nil when nobody waits
+		// waiter is the one running query that waits for more memory, if any.
+		waiter *reservation
 	}
 }
 
@@ -65,8 +69,11 @@ func NewResultMemory(bytes int64, account aggregate.MemoryBudget) *ResultMemory 
 // reservation is one query's part of a pool.
 type reservation struct {
 	pool *pool
-	held int64 // both under the pool's lock
+	done <-chan struct{} // of the query's context
+	held int64           // this and the following under the pool's lock
 	used int64
+	// wasRejected is set once Take has failed. The query is probably ending then, so it must not wait.
+	wasRejected bool
 }
 
 var _ aggregate.MemoryBudget = (*reservation)(nil)
@@ -102,7 +109,7 @@ func (r *ResultMemory) open(ctx context.Context) (*reservation, error) {
 
 // openWith is open for a query that will need about so many bytes.
 func (r *ResultMemory) openWith(ctx context.Context, bytes int64) (*reservation, error) {
-	s := &reservation{pool: &r.pools[workload.Of(ctx)]}
+	s := &reservation{pool: &r.pools[workload.Of(ctx)], done: ctx.Done()}
 	wait := s.grow(bytes)
 	if wait == nil {
 		return s, nil
@@ -131,17 +138,71 @@ func (s *reservation) grow(bytes int64) (wait <-chan struct{}) {
 	if err := s.acquire(bytes); err == nil {
 		return nil
 	}
-	if mu.freed == nil {
-		mu.freed = make(chan struct{})
-	}
-	return mu.freed
+	return s.pool.freed()
 }
 
-// Take implements aggregate.MemoryBudget. It does not wait, because the caller may hold memory that others wait for.
+// freed returns a channel that is closed when memory is next released. The lock is held.
+func (p *pool) freed() <-chan struct{} {
+	if p.mu.freed == nil {
+		p.mu.freed = make(chan struct{})
+	}
+	return p.mu.freed
+}
+
+// Take implements aggregate.MemoryBudget. Queries that grow side by side run out of memory at the same moment, and
+// would all fail. So the one that holds most waits briefly for the memory of the others, which are rejected. A single
+// waiter cannot deadlock.
 func (s *reservation) Take(bytes int64) error {
 	mu := &s.pool.mu
 	mu.Lock()
 	defer mu.Unlock()
+	err := s.take(bytes)
+	if err == nil || fault.KindOf(err) != fault.Exhausted {
+		return err
+	}
+	if !s.wasRejected && (mu.waiter == nil || mu.waiter == s || mu.waiter.held < s.held) {
+		err = s.awaitTake(bytes, err)
+	}
+	s.wasRejected = s.wasRejected || err != nil
+	return err
+}
+
+// awaitTake repeats take, which has failed with err, until it succeeds, another query becomes the waiter, or the time
+// is over. The lock is held, except during the waits.
+func (s *reservation) awaitTake(bytes int64, err error) error {
+	mu := &s.pool.mu
+	mu.waiter = s
+	defer func() {
+		if mu.waiter == s {
+			mu.waiter = nil
+		}
+	}()
+	timeout := time.NewTimer(reserveWaitMax)
+	defer timeout.Stop()
+	for isOver := false; !isOver && fault.KindOf(err) == fault.Exhausted; {
+		freed := s.pool.freed()
+		mu.Unlock()
+		select {
+		case <-freed:
+		case <-time.After(accountRetryWait):
+		case <-timeout.C:
+			isOver = true
+		case <-s.done:
+			isOver = true
+		}
+		mu.Lock()
+		if mu.waiter != nil && mu.waiter != s {
+			return err
+		}
+		mu.waiter = s // Another goroutine of this query may have stopped waiting.
+		err = s.take(bytes)
+	}
+	return err
+}
+
+// take is Take without a wait. The lock is held.
+func (s *reservation) take(bytes int64) error {
+	mu := &s.pool.mu
 	missing := s.used + bytes - s.held
 	switch {
 	case s.used+bytes > s.pool.limit, missing > mu.free && s.used+bytes > s.pool.limit-s.pool.limit/othersShare:

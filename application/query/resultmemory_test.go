@@ -3,10 +3,13 @@ package query_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/mock/gomock"
 
@@ -22,7 +25,10 @@ import (
 
 // TestTenLargeQueriesShareOneBudget runs ten queries that each need a third of the memory, and holds their results: as
 // many succeed as fit, whatever their results are made of.
-func TestTenLargeQueriesShareOneBudget(t *testing.T) {
+func TestTenLargeQueriesShareOneBudget(t *testing.T) { synctest.Test(t, runTenLargeQueries) }
+
+func runTenLargeQueries(t *testing.T) {
+	t.Helper()
 	const groups = 50_000 // some 20 MB
 	r := newRig(t)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).AnyTimes().DoAndReturn(
@@ -69,6 +75,45 @@ func TestTenLargeQueriesShareOneBudget(t *testing.T) {
 	if err := run(); err != nil {
 		t.Errorf("after the others were read: %v", err)
 	}
+}
+
+// TestOneOfSeveralLargeQueriesSucceeds has queries grow in step, so that all of them lack memory before any has ended.
+func TestOneOfSeveralLargeQueriesSucceeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const queries, steps = 8, 100
+		r := newRig(t)
+		r.store.EXPECT().Partials(gomock.Any(), r.shards, gomock.Any()).AnyTimes().DoAndReturn(
+			func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
+				for range steps {
+					if err := q.MemoryBudget().Take(poolBytes * 3 / 4 / steps); err != nil {
+						time.Sleep(100 * time.Millisecond) // virtual: the query takes a while to end
+						return aggregate.Table{}, err
+					}
+					time.Sleep(time.Millisecond)
+				}
+				return aggregate.Table{SeriesKnown: true}, nil
+			})
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: cpu(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		errs := make([]error, queries)
+		var running sync.WaitGroup
+		for i := range errs {
+			running.Go(func() {
+				var result aggregate.Result
+				result, errs[i] = r.Aggregate(t.Context(), inbound.AggregateRequest{
+					Request:     aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
+					Requirement: none,
+				})
+				result.Release()
+			})
+		}
+		running.Wait()
+		if !slices.Contains(errs, nil) {
+			t.Errorf("all queries failed: %v", errs)
+		}
+	})
 }
 
 // TestListingsShareTheBudget checks that a listing counts until its request is over.

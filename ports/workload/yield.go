@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"context"
 	"math/rand/v2"
 	"runtime"
 )
@@ -21,7 +22,32 @@ const (
 //
 // The turns end at random, so that callers need no counter, and the steps of nested loops add up.
 func Yield(work int) {
-	if int(rand.Uint32()%Turn) < work { //nolint:gosec // not a secret
+	if endsTurn(work) {
+		runtime.Gosched()
+	}
+}
+
+// YieldUntil is Yield for work that ends with ctx. A turn may be followed by a long wait, so it checks ctx after each,
+// and returns its cause.
+func YieldUntil(ctx context.Context, work int) error {
+	if !endsTurn(work) {
+		return nil
+	}
+	runtime.Gosched()
+	return context.Cause(ctx)
+}
+
+func endsTurn(work int) bool {
+	return int(rand.Uint32()%Turn) < work //nolint:gosec // not a secret
+}
+
+// writeTurn is the number of a write's samples that take about a Turn to decode.
+const writeTurn = 1 << 11
+
+// YieldInWrite is Yield for a loop over the samples of a write, of which it has done so many. Without it, each turn of
+// a query would wait for Go to preempt every large write. Small writes never yield.
+func YieldInWrite(done int) {
+	if done%writeTurn == 0 && done > 0 {
 		runtime.Gosched()
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -170,6 +171,7 @@ func (d *Decoder) accept() error {
 		return metric.ErrTooManySamples
 	}
 	for i := range p.values {
+		workload.YieldInWrite(len(d.observations))
 		var o metric.Observation
 		var problem error
 		if p.timed {

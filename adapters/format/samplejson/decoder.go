@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 const (
@@ -163,7 +164,7 @@ func (d *Decoder) decodeLines(text []byte, line int) (int, error) {
 		if d.scan.atEnd() {
 			continue
 		}
-		if err := d.checkCapacity(); err != nil {
+		if err := d.beginSample(); err != nil {
 			return line, err
 		}
 		var problem, err error
@@ -221,7 +222,7 @@ func (d *Decoder) array() error {
 }
 
 func (d *Decoder) element() error {
-	if err := d.checkCapacity(); err != nil {
+	if err := d.beginSample(); err != nil {
 		return err
 	}
 	if d.scan.peek() != '{' {
@@ -241,9 +242,11 @@ func (d *Decoder) element() error {
 	return nil
 }
 
-// checkCapacity returns an error if the batch is full.
-func (d *Decoder) checkCapacity() error {
-	if len(d.observations)+d.badCount < metric.BatchSamplesMax {
+// beginSample precedes each sample of a batch. It returns an error if the batch is full.
+func (d *Decoder) beginSample() error {
+	decoded := len(d.observations) + d.badCount
+	workload.YieldInWrite(decoded)
+	if decoded < metric.BatchSamplesMax {
 		return nil
 	}
 	return metric.ErrTooManySamples

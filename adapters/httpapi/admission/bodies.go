@@ -49,6 +49,7 @@ type Reservation struct {
 	budget   *Bodies
 	abort    func() // interrupts a read; called with the lock held, never after Close
 	length   int64  // that the body has at most; set by SmallBody
+	exempt   int64  // the size up to which it takes nothing from the budget
 	held     int64
 	since    time.Time // time of the last step
 	released bool
@@ -67,12 +68,28 @@ func (budget *Bodies) Admit(length int64, abort func()) (*Reservation, bool) {
 	return s, true
 }
 
+// admitRequest is Admit for a client's request. A body of up to ReserveStepBytes takes nothing from the budget, so that
+// large ones cannot get it rejected; the limit on requests bounds their number. It can still be evicted when it stalls.
+func (budget *Bodies) admitRequest(length int64, abort func()) (*Reservation, bool) {
+	if length <= ReserveStepBytes {
+		length = 0
+	}
+	s, free := budget.Admit(length, abort)
+	if free {
+		s.exempt = ReserveStepBytes // Only the caller's calls of Reach read it.
+	}
+	return s, free
+}
+
 // Reach grows the reservation to size bytes, rounded up to a step, and returns the rounded size. If the budget is
 // insufficient, it returns false and releases the reservation immediately, so that one rejection lets other bodies
 // proceed.
 func (s *Reservation) Reach(size int64) (int64, bool) {
 	s.budget.mu.Lock()
 	defer s.budget.mu.Unlock()
+	if size <= s.exempt && !s.released {
+		return s.exempt, true
+	}
 	more := (size - s.held + ReserveStepBytes - 1) / ReserveStepBytes * ReserveStepBytes
 	s.since = time.Now()
 	if s.released || (!s.budget.makeFree(more) && !s.budget.evictLonger(s, more)) {

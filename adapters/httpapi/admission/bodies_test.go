@@ -34,3 +34,27 @@ func TestBodiesStayWithinTheirAccount(t *testing.T) {
 		f(true, 1)
 	})
 }
+
+func TestSmallBodiesPassBesideLargeOnes(t *testing.T) {
+	const available = 1 << 20
+	bodies := NewBodies(available, system.NewLender(available, nil).Account(0))
+	large, _ := bodies.admitRequest(available, func() {})
+	if _, free := large.Reach(available); !free {
+		t.Fatal("the large body does not fit")
+	}
+	f := func(declared, size int64, want bool) {
+		t.Helper()
+		body, free := bodies.admitRequest(declared, func() {})
+		if free {
+			defer body.Close()
+			_, free = body.Reach(size)
+		}
+		if free != want {
+			t.Errorf("%d bytes, declared as %d: admitted=%v, want %v", size, declared, free, want)
+		}
+	}
+	f(37, 37, true)
+	f(-1, ReserveStepBytes, true)
+	f(37, ReserveStepBytes+1, false) // once it is decompressed
+	f(ReserveStepBytes+1, 1, false)
+}

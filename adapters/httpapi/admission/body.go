@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // HeaderIdempotencyKey identifies a write, so that it is applied once however often it is sent.
@@ -172,7 +173,7 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 		return nil, nil, errTooLarge
 	}
 	// Check before reading, so that a client that waits for 100 Continue does not send the body.
-	reservation, free := budget.Admit(r.ContentLength, x.AbortRead)
+	reservation, free := budget.admitRequest(r.ContentLength, x.AbortRead)
 	if !free {
 		return nil, nil, ErrTooManyBytes
 	}
@@ -180,10 +181,9 @@ func (budget *Bodies) openRaw(x *response.Exchange, r *http.Request) (b *Body, p
 	return &Body{Reservation: reservation, Reader: plain}, plain, nil
 }
 
-// SmallBody returns r's body, limited to bytesMax bytes. Only bytes beyond ReserveStepBytes count against the budget,
-// but any body can be evicted when it stalls. The caller must call done.
+// SmallBody returns r's body, limited to bytesMax bytes. The caller must call done.
 func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax int64) (body io.Reader, done func()) {
-	reservation, _ := budget.Admit(0, x.AbortRead)
+	reservation, _ := budget.admitRequest(0, x.AbortRead)
 	if r.ContentLength < 0 {
 		reservation.expect(bytesMax)
 	} else {
@@ -191,7 +191,6 @@ func (budget *Bodies) SmallBody(x *response.Exchange, r *http.Request, bytesMax 
 	}
 	return &limitedReader{
 		r: x.OpenUpload(r), left: bytesMax, errTooLarge: ErrBodyTooLarge, reservation: reservation,
-		reserved: min(bytesMax, ReserveStepBytes),
 	}, reservation.Close
 }
 
@@ -241,6 +240,9 @@ func isFlateError(err error) bool {
 	return errors.As(err, &corrupt) || errors.As(err, &internal)
 }
 
+// bytesPerWork is how many bytes are decompressed in the time of a unit of workload.Yield.
+const bytesPerWork = 16
+
 // limitedReader returns errTooLarge after more than left bytes, and ErrTooManyBytes if the budget is exhausted.
 type limitedReader struct {
 	r           io.Reader
@@ -273,6 +275,9 @@ func (l *limitedReader) Read(b []byte) (int, error) {
 			return n, ErrTooManyBytes
 		}
 		l.reserved = reached
+		if l.read > ReserveStepBytes {
+			workload.Yield(ReserveStepBytes / bytesPerWork)
+		}
 	}
 	if err != nil && !l.reservation.End() {
 		return n, ErrTooManyBytes

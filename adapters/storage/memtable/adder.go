@@ -10,28 +10,25 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
-const (
-	// pointsPerCheck is the number of samples between two checks of the context: about 0.2 ms.
-	pointsPerCheck = 1 << 16
-	// adderPoints is the number of samples that are added at once.
-	adderPoints = 2 * blockPoints
-)
+// adderPoints is the number of samples that are added at once.
+const adderPoints = 2 * blockPoints
 
 // adder adds the samples of a view to a builder, series by series.
 type adder struct {
-	ctx       context.Context //nolint:containedctx // lives for one AddTo
-	view      *View
-	builder   *aggregate.Builder
-	unchecked int // samples since the last check of the context
-	work      seriesBuffer
-	parts     catalog.Parts
-	times     []int64
-	values    []float64
+	ctx     context.Context //nolint:containedctx // lives for one AddTo
+	view    *View
+	builder *aggregate.Builder
+	work    seriesBuffer
+	parts   catalog.Parts
+	times   []int64
+	values  []float64
 }
 
 // series adds the samples of one series. It sorts and resolves them only if that matters.
 func (a *adder) series(parts []part) error {
-	workload.Yield(workload.PerSeries)
+	if err := a.yield(workload.PerSeries + len(parts)); err != nil {
+		return err
+	}
 	fold, err := a.view.Fold(a.builder, parts[0].series, &a.parts)
 	if err != nil {
 		return err
@@ -41,7 +38,6 @@ func (a *adder) series(parts []part) error {
 		return a.points(fold, points)
 	}
 	for _, p := range parts {
-		a.unchecked++ // Many empty columns take time, too.
 		if err := p.column.each(a.view.from, a.view.to, func(points []Point) error {
 			return a.points(fold, points)
 		}); err != nil {
@@ -70,14 +66,16 @@ func (a *adder) points(fold *aggregate.Fold, points []Point) error {
 		if err := fold.AddAll(times[:n], values[:n]); err != nil {
 			return err
 		}
-		workload.Yield(len(piece))
-		a.unchecked += len(piece)
-		if a.unchecked >= pointsPerCheck {
-			a.unchecked = 0
-			if a.ctx.Err() != nil {
-				return fmt.Errorf("add samples in memory: %w", context.Cause(a.ctx))
-			}
+		if err := a.yield(len(piece)); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func (a *adder) yield(work int) error {
+	if err := workload.YieldUntil(a.ctx, work); err != nil {
+		return fmt.Errorf("add samples in memory: %w", err)
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func NewQueue(next inbound.Recorder, clock outbound.Clock, timer outbound.Timer)
 	return q
 }
 
-// Record implements inbound.Recorder. The budget for request bodies bounds the writes that wait.
+// Record implements inbound.Recorder. The limit on requests and inbound.LargeWriteWaitMax bound the writes that wait.
 func (q *Queue) Record(ctx context.Context, req inbound.RecordRequest) (_ inbound.RecordReply, err error) {
 	if len(req.Observations) < inbound.LargeWriteSamples {
 		return q.next.Record(ctx, req)
