@@ -79,21 +79,28 @@ func TestRetentionPatternsThatWouldKeepNothing(t *testing.T) {
 	})
 }
 
-func TestForwardedDevelopmentTokenIsAProblem(t *testing.T) {
-	inMemory(t, func(n *Node, _ func(string, string, string, int, string)) {
-		f := func(token, header string, want bool) {
+func TestDevelopmentTokenIsRejectedThroughAProxy(t *testing.T) {
+	inMemory(t, func(n *Node, expect func(string, string, string, int, string)) {
+		expect(http.MethodGet, "/series", "", http.StatusOK, "") // This waits for the start.
+		n.tokens.AddAdmin("own", "a-token-of-the-operator")
+		f := func(token, header string, want int) {
 			t.Helper()
 			r := httptest.NewRequest(http.MethodGet, "http://localhost/series", http.NoBody)
 			r.Header.Set("Authorization", "Bearer "+token)
 			r.Header.Set(header, "192.0.2.1")
-			n.server.ServeHTTP(httptest.NewRecorder(), r)
-			if got := n.find("development_token_exposed"); (got != "") != want {
-				t.Errorf("token %s with %s: the problem is %q, want one: %v", token, header, got, want)
+			w := httptest.NewRecorder()
+			n.server.ServeHTTP(w, r)
+			namesRemedy := strings.Contains(w.Body.String(), "AUTH_TOKEN of your own")
+			if w.Code != want || namesRemedy != (want == http.StatusForbidden) {
+				t.Errorf("token %s with %s: %d %s, want %d", token, header, w.Code, w.Body, want)
 			}
 		}
-		f(access.DevelopmentToken, "X-Other", false)
-		f("wrong", "X-Forwarded-For", false)
-		f(access.DevelopmentToken, "X-Real-IP", true)
+		f(access.DevelopmentToken, "X-Other", http.StatusOK)
+		f("a-token-of-the-operator", "X-Forwarded-For", http.StatusOK)
+		f("wrong", "X-Forwarded-For", http.StatusUnauthorized)
+		for _, header := range []string{"X-Forwarded-For", "X-Real-IP", "Forwarded", "Via"} {
+			f(access.DevelopmentToken, header, http.StatusForbidden)
+		}
 	})
 }
 

@@ -137,7 +137,7 @@ func NewNode(ctx context.Context, c config.Config, logger zerolog.Logger) (_ *No
 		return nil, err
 	}
 	n.inspector = &health.Inspector{
-		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.server, n.tokens, n.certificate},
+		Reporter: n.health, Disk: n.disk, Credentials: credentials{n.reloader, n.tokens, n.certificate},
 		Clock: n.clock,
 	}
 	n.registerMetrics()

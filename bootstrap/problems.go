@@ -7,7 +7,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
 	"github.com/raftmetrics/raftmetrics/application/health"
@@ -130,7 +129,6 @@ func (c clusterStatus) Bypassed() bool { return c.ClusterStatus.Bypassed() || c.
 // credentials implements health.Credentials.
 type credentials struct {
 	*config.Reloader
-	*httpapi.Server
 	tokens      *access.Tokens
 	certificate *https.Certificate // nil for plain HTTP
 }

@@ -27,6 +27,10 @@ var (
 	errHostName = fault.New(fault.Forbidden, "host_not_allowed",
 		"the development token is public, so it is accepted only for localhost, an IP address or a name without a "+
 			"dot; set AUTH_TOKEN")
+	// A proxy may rewrite Host, so isLocalName does not keep its clients out.
+	errProxied = fault.New(fault.Forbidden, "proxy_not_allowed",
+		"the development token is public, so it is not accepted through a proxy; restart the node with an "+
+			"AUTH_TOKEN of your own, and send that")
 )
 
 // checkCrossOrigin rejects a request that a browser sent for a cross-origin page without a CORS preflight. Browsers
@@ -60,7 +64,3 @@ var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-
 func isForwarded(header http.Header) bool {
 	return slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(header[name]) > 0 })
 }
-
-// DevelopmentTokenExposed reports whether a request with the development token has come through a proxy. A proxy may
-// rewrite Host, so isLocalName does not keep its clients out.
-func (s *Server) DevelopmentTokenExposed() bool { return s.exposed.Load() }

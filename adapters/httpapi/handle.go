@@ -88,7 +88,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 		return admission.ErrTooManyConnections
 	}
 	if x.Caller.IsPublic() && isForwarded(r.Header) {
-		s.exposed.Store(true)
+		return errProxied
 	}
 	if x.Caller.IsPublic() && !isLocalName(r.Host) {
 		return errHostName

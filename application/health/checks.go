@@ -33,8 +33,6 @@ type Credentials interface {
 	CertificateExpiry() (time.Time, bool)
 	// TokenEnds returns the tokens that expire before the given time, earliest first.
 	TokenEnds(before time.Time) []TokenEnd
-	// DevelopmentTokenExposed reports whether the public development token has been used through a proxy.
-	DevelopmentTokenExposed() bool
 }
 
 // Inspector finds the problems of a node and of its cluster. It is safe for concurrent use.
@@ -80,7 +78,6 @@ func (i *Inspector) Checks() []Check {
 		{Code: "certificate_expires", Find: i.findCertificateExpiry},
 		{Code: "file_refused", Find: i.findRejectedFile},
 		{Code: "secrets_exposed", Find: i.findExposedFile},
-		{Code: "development_token_exposed", Find: i.findExposedToken},
 		{Code: "token_ends", Find: i.findTokenEnd},
 		{Code: "flush_failed", Find: i.ofMember((*Member).findFlushFailed)},
 		{Code: "merge_failed", Find: i.ofMember((*Member).findCompactionFailed)},
@@ -150,14 +147,6 @@ func (i *Inspector) findCertificateExpiry() string {
 func (i *Inspector) findTokenEnd() string {
 	now := i.Clock.Now()
 	return TokenEnds(now, i.Credentials.TokenEnds(now.Add(EndsSoon)))
-}
-
-func (i *Inspector) findExposedToken() string {
-	if !i.Credentials.DevelopmentTokenExposed() {
-		return ""
-	}
-	return "a request with the public development token came through a proxy, so every client of the proxy can " +
-		"administer this node; set AUTH_TOKEN and restart it"
 }
 
 func (i *Inspector) findRejectedFile() string {

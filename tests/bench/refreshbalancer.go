@@ -90,7 +90,7 @@ func (t *refreshTrial) startBalancer(ctx context.Context, s *system) (_ *node.Pr
 	if err := errors.Join(errRead, errAddress); err != nil {
 		return nil, "", err
 	}
-	config := strings.Replace(string(shipped), "bind :80", "bind "+address, 1)
+	config := strings.Replace(node.WithoutForwarding(string(shipped)), "bind :80", "bind "+address, 1)
 	for i, n := range s.cluster.Nodes {
 		config = strings.ReplaceAll(config, fmt.Sprintf("10.0.0.%d:8080", i+1), n.Address)
 	}

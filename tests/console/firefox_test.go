@@ -40,7 +40,7 @@ func TestFirefox(t *testing.T) {
 	u.must(err)
 	reports := make(chan string, 1)
 	routes := http.NewServeMux()
-	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
+	routes.Handle("/", &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 	routes.Handle("/firefox.js", http.FileServer(http.Dir("testdata")))
 	routes.HandleFunc("/ui/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Security-Policy", console.ContentSecurityPolicy)

@@ -46,7 +46,7 @@ func startNginx(t *testing.T, binary, address, nodeURL, locations string) {
 		t.Fatalf("docs/operations/deploy.md has no configuration with the addresses to replace: %q", block)
 	}
 	config := strings.NewReplacer("listen 80;", "listen "+address+";"+locations,
-		"127.0.0.1:8080", strings.TrimPrefix(nodeURL, "http://")).Replace(string(block[1]))
+		"127.0.0.1:8080", strings.TrimPrefix(nodeURL, "http://")).Replace(node.WithoutForwarding(string(block[1])))
 	folder := t.TempDir()
 	err = os.WriteFile(filepath.Join(folder, "nginx.conf"), fmt.Appendf(nil, nginxMain, config), 0o600)
 	if err != nil {
@@ -119,7 +119,7 @@ func TestBehindNginx(t *testing.T) {
 		u.useToken("of-another-node")
 		u.see("token needed")
 		u.must(u.page.Go(origin + "/a/ui/b/"))
-		u.see("Active series", "development_token_exposed")
+		u.see("Active series")
 	})
 	t.Run("limits of the API", func(t *testing.T) { limitsThroughProxy(t, client) })
 	t.Run("links in notifications", func(t *testing.T) { linksThroughProxy(t, client) })

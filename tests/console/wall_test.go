@@ -96,7 +96,7 @@ func startMixedCluster(t *testing.T) (*fleet.Fleet, string) {
 	must(err)
 	shipped, err := os.ReadFile("../../deploy/haproxy.cfg")
 	must(err)
-	config := strings.Replace(string(shipped), "bind :80", "bind "+address, 1)
+	config := strings.Replace(node.WithoutForwarding(string(shipped)), "bind :80", "bind "+address, 1)
 	for i, n := range f.Nodes {
 		config = strings.ReplaceAll(config, fmt.Sprintf("10.0.0.%d:8080", i+1), n.Address)
 	}

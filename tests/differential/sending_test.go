@@ -177,7 +177,7 @@ func TestBadDestinationsAreNamed(t *testing.T) {
 	c := startSender(t, writeFile(t, folder, mainFile, config), sendingFeature)
 	own, err := url.Parse(c.URL())
 	must(t, err)
-	balancer := httptest.NewServer(httputil.NewSingleHostReverseProxy(own))
+	balancer := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(own) }})
 	t.Cleanup(balancer.Close)
 	down, strict, working := writesink.Start(t), writesink.Start(t), writesink.Start(t)
 	down.Status.Store(http.StatusServiceUnavailable)

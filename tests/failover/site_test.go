@@ -89,7 +89,8 @@ func (s *site) balance() {
 	shipped, err := os.ReadFile("../../deploy/haproxy.cfg")
 	must(t, err)
 	address := s.subnet + "254:80"
-	config := strings.NewReplacer("10.0.0.", s.subnet, "bind :80", "bind "+address).Replace(string(shipped))
+	config := strings.NewReplacer("10.0.0.", s.subnet, "bind :80", "bind "+address).
+		Replace(node.WithoutForwarding(string(shipped)))
 	path := filepath.Join(t.TempDir(), "haproxy.cfg")
 	must(t, os.WriteFile(path, []byte(config), 0o600))
 	haproxy := tool.Find(t, "/usr/sbin/haproxy", "haproxy")
