@@ -47,7 +47,7 @@ services:
       NODE_ID: control
       PORT: "8080"
       AUTH_TOKEN: ${AUTH_TOKEN:-local-dev-token-123}
-      CLUSTER_SECRET: ${CLUSTER_SECRET:-local-dev-secret-of-the-nodes}
+      CLUSTER_SECRET: ${CLUSTER_SECRET:-}
       WORKER_HOSTS: worker-1:8081,worker-2:8082
       TOKENS_FILE: /dev/shm/tokens
     # The Grafana of the demo has no login, so it gets a read-only token. Both derive it from AUTH_TOKEN with a one-way hash.
@@ -70,7 +70,7 @@ services:
       NODE_ID: worker-1
       PORT: "8081"
       AUTH_TOKEN: ${AUTH_TOKEN:-local-dev-token-123}
-      CLUSTER_SECRET: ${CLUSTER_SECRET:-local-dev-secret-of-the-nodes}
+      CLUSTER_SECRET: ${CLUSTER_SECRET:-}
     ports: ["127.0.0.1:8081:8081"]
     volumes: ["worker-1-data:/data"]
 
@@ -83,7 +83,7 @@ services:
       NODE_ID: worker-2
       PORT: "8082"
       AUTH_TOKEN: ${AUTH_TOKEN:-local-dev-token-123}
-      CLUSTER_SECRET: ${CLUSTER_SECRET:-local-dev-secret-of-the-nodes}
+      CLUSTER_SECRET: ${CLUSTER_SECRET:-}
     ports: ["127.0.0.1:8082:8082"]
     volumes: ["worker-2-data:/data"]
 

@@ -142,7 +142,9 @@ func TestClusterSecretIsNoToken(t *testing.T) {
 	if !c.HasStrongSecret() {
 		t.Error("a secret of 16 characters does not allow POST /cluster/nodes")
 	}
-	for secret, token := range map[string]string{shared: shared, "fifteen-letters": "another-token"} {
+	for secret, token := range map[string]string{
+		shared: shared, "fifteen-letters": "another-token", "local-dev-secret-of-the-nodes": "another-token",
+	} {
 		c, err := load(map[string]string{"CLUSTER_SECRET": secret, "AUTH_TOKEN": token}, nil)
 		if err != nil || c.HasStrongSecret() {
 			t.Errorf("CLUSTER_SECRET=%s AUTH_TOKEN=%s: %v, want it accepted and POST /cluster/nodes rejected",

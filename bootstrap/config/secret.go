@@ -16,6 +16,9 @@ import (
 // connects to can test guesses of its CLUSTER_SECRET.
 const clusterSecretBytesSafe = 16
 
+// publishedSecret is the default in copies of our earlier docker-compose.yml.
+const publishedSecret = "local-dev-secret-of-the-nodes"
+
 // completeSecret reads CLUSTER_SECRET_FILE and checks the secret of the nodes.
 func completeSecret(c *Config) error {
 	if c.ClusterSecretFile != "" {
@@ -36,7 +39,7 @@ func completeSecret(c *Config) error {
 		return nil
 	case !access.IsToken(string(c.ClusterSecret)):
 		return invalid("ClusterSecret", "not usable")
-	case c.ClusterSecret == c.AuthToken: // Clients know it, so it is no secret.
+	case c.ClusterSecret == c.AuthToken, c.ClusterSecret == publishedSecret: // Clients know it, so it is no secret.
 		c.ClusterSecret = ""
 	}
 	return nil
@@ -64,7 +67,7 @@ func (c Config) WarnOfSecret(logger zerolog.Logger) {
 	case c.Role() == cluster.Embedded || c.HasStrongSecret():
 	case c.ClusterSecret == "":
 		logger.Warn().
-			Msg("CLUSTER_SECRET is not set, or is AUTH_TOKEN, which thus lets nodes join: " +
+			Msg("CLUSTER_SECRET is not set, or is known to clients, so AUTH_TOKEN lets nodes join: " +
 				"set a secret that no client knows, the same on every node")
 	default:
 		logger.Warn().
