@@ -30,6 +30,8 @@ type nodes struct {
 	omitted shard.SealedSet
 	takes   time.Duration // for a snapshot
 	ending  error         // of the data, once a part of it was read
+	// unerased is that of each snapshot.
+	unerased string
 }
 
 func (n *nodes) At(id cluster.NodeID) outbound.Node { return node{all: n, name: id.String()} }
@@ -62,6 +64,7 @@ func (n *nodes) take(node string, use func(outbound.ShardSnapshot, io.Reader) er
 		Bytes:   4,
 		Sealed:  make([]shard.SealedFile, 2),
 	}
+	made.Unerased = n.unerased
 	if err := use(made, strings.NewReader("data")); err != nil {
 		return err
 	}
@@ -132,6 +135,21 @@ func TestABackupHasAllShards(t *testing.T) {
 	if s := b.Shards[0]; len(b.Shards) != 1 || s.Index != 7 || s.Samples != 3 || s.Bytes != 4 || s.Time.IsZero() ||
 		len(s.Sealed) != 2 || !slices.Equal(n.called, []string{"a"}) {
 		t.Errorf("shards %+v from %v, want one from this node", b.Shards, n.called)
+	}
+}
+
+func TestABackupSaysThatItWasNotErased(t *testing.T) {
+	n := &nodes{}
+	m, to := newMaker(t, n, nil)
+	for _, n.unerased = range []string{"the disk is full", ""} {
+		if err := m.WriteScheduled(t.Context(), time.Now(), io.Discard); err != nil {
+			t.Fatal(err)
+		}
+		warning, isErased := to.finished.Warning, n.unerased == ""
+		if !strings.Contains(warning, n.unerased) || (warning == "") != isErased ||
+			(m.CheckErased() == nil) != isErased {
+			t.Errorf("with the obstacle %q: the warning is %q, CheckErased=%v", n.unerased, warning, m.CheckErased())
+		}
 	}
 }
 

@@ -33,6 +33,8 @@ type Source interface {
 	WriteScheduled(ctx context.Context, at time.Time, to io.Writer) error
 	// WriteScheduledIncrement is like WriteScheduled, for a store that has the base already.
 	WriteScheduledIncrement(ctx context.Context, at time.Time, base shard.Base, to outbound.BackupWriter) error
+	// CheckErased returns an error if the last of these backups may hold samples that users had deleted.
+	CheckErased() error
 	// ReleasePins removes the pins of the backups that were pruned. It fails if the last backup will never have one.
 	ReleasePins(ctx context.Context, kept Kept) error
 }
@@ -130,6 +132,9 @@ func (s *Schedule) make(ctx context.Context) time.Time {
 	stored, err := add(ctx, at)
 	if ctx.Err() != nil {
 		return at.Add(s.c.Every) // the node stops
+	}
+	if err == nil {
+		err = s.c.Source.CheckErased()
 	}
 	s.ended(at, err)
 	if !stored {
@@ -238,7 +243,7 @@ func (s *Schedule) ended(at time.Time, err error) {
 			reason = f.Message()
 		}
 		problem = "the last scheduled backup failed: " + reason
-		if code := fault.From(err).Code(); code == codeUnpinned || code == codeFolderProblem {
+		if code := fault.From(err).Code(); code == codeUnpinned || code == codeFolderProblem || code == codeUnerased {
 			problem = reason
 		}
 	}

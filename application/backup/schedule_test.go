@@ -49,6 +49,8 @@ func (r *rack) Remove(_ context.Context, at time.Time) error {
 	return nil
 }
 
+func (*rack) CheckErased() error { return nil }
+
 func (r *rack) ReleasePins(_ context.Context, kept backup.Kept) error {
 	r.pinned = kept.Times
 	return nil

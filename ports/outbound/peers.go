@@ -51,6 +51,7 @@ type Node interface {
 	// TakeSnapshot passes use a new snapshot of the shard with its data. It has every write that was acknowledged by
 	// any node before the call. Writes continue meanwhile. The data is valid until use returns. Only Index and Term of
 	// the snapshot's state are set. It returns the error of use, or Unavailable if the shard has no leader.
+	// Deleted samples are erased from the files first; if that fails, the snapshot's Unerased says so.
 	// The sealed files in omit are listed in the snapshot, but are neither read nor part of the data.
 	TakeSnapshot(ctx context.Context, id shard.ID, omit shard.SealedSet, use func(ShardSnapshot, io.Reader) error) error
 	// Shards returns the status of the node's replicas, as Replication does.

@@ -19,6 +19,8 @@ type ShardSnapshot struct {
 	Bytes    int64             // size of the head
 	SHA256   [sha256.Size]byte // of the head
 	Samples  int64             // in all files, expired ones included
+	// Unerased says why the files may hold samples that users had deleted, or is "". Only Node.TakeSnapshot sets it.
+	Unerased string
 }
 
 // TotalBytes returns the size of the sealed files and the head.

@@ -91,3 +91,29 @@ func TestBackupLocations(t *testing.T) {
 		t.Errorf("the working directory has %v, %v; want only the two restored nodes", made, err)
 	}
 }
+
+// TestBackupLacksWhatWasDeleted searches the bytes of a backup for the tag of a deleted series.
+func TestBackupLacksWhatWasDeleted(t *testing.T) {
+	t.Parallel()
+	c := connect(t, start(t, t.TempDir(), "SHARDS=1"))
+	const kept = "kept@example.org"
+	for _, user := range []string{"first@example.org", "second@example.org"} { // The first may be erased unasked.
+		do(
+			t,
+			c,
+			http.StatusNoContent,
+			http.MethodPost,
+			"/write",
+			"logins,user="+user+" value=1\nlogins,user="+kept+" value=1",
+		)
+		do(t, c, http.StatusOK, http.MethodPost, "/cluster/flush", "")
+		response, err := c.Do(t.Context(), http.MethodDelete, "/metrics/logins?tag.user="+user, "")
+		if err != nil || response.Status >= http.StatusMultipleChoices {
+			t.Fatal(response, err)
+		}
+		backup, err := c.Do(t.Context(), http.MethodGet, "/cluster/backup", "")
+		if err != nil || strings.Contains(backup.Body, user) || !strings.Contains(backup.Body, kept) {
+			t.Errorf("the backup (%d, %v) has the deleted %s, or lacks %s", backup.Status, err, user, kept)
+		}
+	}
+}

@@ -62,13 +62,21 @@ func (s snapshots) Renew(ctx context.Context, group multiraft.GroupID, made mult
 
 // snapshot makes a snapshot of everything that the shard has applied.
 func (m *Manager) snapshot(ctx context.Context, id shard.ID) (outbound.ShardSnapshot, error) {
+	if err := m.flush(ctx, id); err != nil {
+		return outbound.ShardSnapshot{}, err
+	}
+	return m.c.Storage.MakeSnapshot(ctx, id)
+}
+
+// flush makes everything durable that the shard has applied.
+func (m *Manager) flush(ctx context.Context, id shard.ID) error {
 	m.c.Machine.Cut(id)
 	durable, err := m.c.Storage.Flush(ctx, id)
 	if err != nil {
-		return outbound.ShardSnapshot{}, fmt.Errorf("flush shard: %w", err)
+		return fmt.Errorf("flush shard: %w", err)
 	}
 	m.raft.Durable(id, durable)
-	return m.c.Storage.MakeSnapshot(ctx, id)
+	return nil
 }
 
 func (s snapshots) makeMeta() (multiraft.Snapshot, error) {

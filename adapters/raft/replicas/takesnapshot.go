@@ -1,18 +1,34 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// fenceTimeout bounds the wait for the writes that a snapshot must include.
-const fenceTimeout = 10 * time.Second
+const (
+	// fenceTimeout bounds the wait for the writes that a snapshot must include.
+	fenceTimeout = 10 * time.Second
+	// erasureMax bounds the erasure before a snapshot. The reader of a backup gives up after 15 minutes of silence.
+	erasureMax = 10 * time.Minute
+)
+
+// Eraser removes deleted samples from the files of shards.
+type Eraser interface {
+	// EraseDeleted rewrites the files of a shard that hold samples which users had deleted before its last flush. The
+	// error says why some are left.
+	EraseDeleted(ctx context.Context, id shard.ID) error
+}
+
+var errErasureSlow = fault.Newf(fault.Unavailable, "not_flushed",
+	"deleted samples are still on the disk, because erasing them takes longer than %v", erasureMax)
 
 // TakeSnapshot implements the method of outbound.Node with the same name.
 func (m *Manager) TakeSnapshot(
@@ -21,10 +37,15 @@ func (m *Manager) TakeSnapshot(
 	if err := m.fence(ctx, id); err != nil {
 		return err
 	}
-	made, err := m.snapshot(ctx, id)
+	if err := m.flush(ctx, id); err != nil {
+		return fmt.Errorf("take snapshot of shard %v: %w", id, err)
+	}
+	unerased := m.erase(ctx, id)
+	made, err := m.c.Storage.MakeSnapshot(ctx, id)
 	if err != nil {
 		return fmt.Errorf("take snapshot of shard %v: %w", id, err)
 	}
+	made.Unerased = unerased
 	request, err := m.c.Storage.OmitSealed(made.Manifest, omit)
 	if err != nil {
 		return err
@@ -38,6 +59,19 @@ func (m *Manager) TakeSnapshot(
 	m.c.Storage.ReleaseSnapshot(id, made.Manifest)
 	made.State = outbound.AppliedState{Index: made.State.Index, Term: made.State.Term}
 	return use(made, data)
+}
+
+// erase removes deleted samples from the files of a shard. It returns why some are left, or "".
+func (m *Manager) erase(ctx context.Context, id shard.ID) string {
+	if m.c.Eraser == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, erasureMax, errErasureSlow)
+	defer cancel()
+	if err := m.c.Eraser.EraseDeleted(ctx, id); err != nil {
+		return fault.From(cmp.Or(context.Cause(ctx), err)).Message()
+	}
+	return ""
 }
 
 // fence waits until the replica has applied every acknowledged write.

@@ -27,6 +27,8 @@ type snapshotOffer struct {
 	SHA256  []byte        `json:"sha256"`
 	Samples int64         `json:"samples"`
 	Sealed  []offeredFile `json:"sealed,omitempty"` // since format level 7
+	// Unerased is that of outbound.ShardSnapshot.
+	Unerased string `json:"unerased,omitempty"`
 }
 
 // offeredFile describes a sealed file.
@@ -38,6 +40,7 @@ type offeredFile struct {
 func encodeOffer(s outbound.ShardSnapshot) ([]byte, error) {
 	o := snapshotOffer{
 		Index: s.State.Index, Term: s.State.Term, Bytes: s.Bytes, SHA256: s.SHA256[:], Samples: s.Samples,
+		Unerased: s.Unerased,
 	}
 	for _, f := range s.Sealed {
 		o.Sealed = append(o.Sealed, offeredFile{Bytes: f.Bytes, SHA256: f.SHA256[:]})
@@ -52,7 +55,7 @@ func decodeOffer(payload []byte) (outbound.ShardSnapshot, error) {
 	}
 	s := outbound.ShardSnapshot{
 		State: outbound.AppliedState{Index: o.Index, Term: o.Term}, Bytes: o.Bytes,
-		SHA256: [sha256.Size]byte(o.SHA256), Samples: o.Samples,
+		SHA256: [sha256.Size]byte(o.SHA256), Samples: o.Samples, Unerased: o.Unerased,
 	}
 	for _, f := range o.Sealed {
 		if len(f.SHA256) != sha256.Size || f.Bytes < 0 {

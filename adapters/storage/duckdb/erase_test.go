@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -32,11 +35,37 @@ func newShardWithSecret(t *testing.T, o duckdb.Options, name string) *sealedShar
 	}))
 	appendNoise(t, s.Store, "cpu", 0, 50*daySamples)
 	s.flush()
-	_, err := s.Delete(t.Context(), 0, outbound.Deletion{
-		Metric: named(t, name).Metric(), Keys: []string{key}, Range: between(t, 0, shardfile.DayMicros),
+	s.deleteFirstDay(name, key)
+	return s
+}
+
+// deleteFirstDay deletes a day of a series, and flushes.
+func (s *sealedShard) deleteFirstDay(name, key string) {
+	s.Helper()
+	_, err := s.Delete(s.Context(), 0, outbound.Deletion{
+		Metric: named(s.T, name).Metric(), Keys: []string{key}, Range: between(s.T, 0, shardfile.DayMicros),
 	})
-	must(t, err)
+	must(s.T, err)
 	s.flush()
+}
+
+// deleteSecretAgain stores and deletes the secret.
+func (s *sealedShard) deleteSecretAgain() {
+	s.Helper()
+	const key = `spend{customer="c1043"}`
+	must(s.T, s.Append(s.Context(), 0, outbound.Columns{
+		Keys: []string{key}, Series: []uint32{0}, Timestamps: []int64{1_000_000}, Values: []float64{secret},
+	}))
+	s.flush()
+	s.deleteFirstDay("spend", key)
+}
+
+// newRewrittenShardWithSecret is newShardWithSecret for a head that was rewritten a moment before the deletion.
+func newRewrittenShardWithSecret(t *testing.T) *sealedShard {
+	t.Helper()
+	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	s.erase()
+	s.deleteSecretAgain()
 	return s
 }
 
@@ -68,7 +97,7 @@ func (s *sealedShard) erase() (steps int) {
 
 func TestRequestedFlushErasesTheHead(t *testing.T) {
 	t.Parallel()
-	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	s := newRewrittenShardWithSecret(t)
 	s.compact()
 	s.checkSecret(false)
 	s.RequestErasure()()
@@ -98,6 +127,47 @@ func TestRequestedFlushErasesTheHead(t *testing.T) {
 	s.check(0, 50*daySamples)
 }
 
+// TestHeadIsErasedUnasked also checks that frequent deletions do not cost a copy each, and that restarts cannot put the
+// erasure off.
+func TestHeadIsErasedUnasked(t *testing.T) {
+	t.Parallel()
+	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	s.compact()
+	s.checkSecret(true)
+	s.deleteSecretAgain()
+	s.compact()
+	s.checkSecret(false)
+	s.restart()
+	s.compact()
+	s.checkSecret(true)
+	s.check(0, 50*daySamples)
+}
+
+func TestSnapshotAfterErasureLacksDeletedSamples(t *testing.T) {
+	t.Parallel()
+	s := newRewrittenShardWithSecret(t)
+	hasSecret := func() bool {
+		made, err := s.MakeSnapshot(t.Context(), 0) // It is kept, as one for a new replica is.
+		must(t, err)
+		data, err := s.OpenSnapshot(t.Context(), 0, made.Manifest)
+		must(t, err)
+		content, err := io.ReadAll(data)
+		must(t, errors.Join(err, data.Close()))
+		return bytes.Contains(content, binary.LittleEndian.AppendUint64(nil, math.Float64bits(secret)))
+	}
+	if !hasSecret() {
+		t.Fatal("the secret is gone before the erasure")
+	}
+	must(t, s.EraseDeleted(t.Context(), 0))
+	if hasSecret() {
+		t.Error("the snapshot has the secret")
+	}
+	rewrites := s.CompactionTotals().Rewrites
+	if err := s.EraseDeleted(t.Context(), 0); err != nil || s.CompactionTotals().Rewrites != rewrites {
+		t.Errorf("without a deletion: %v after %+v, want no rewrite", err, s.CompactionTotals())
+	}
+}
+
 func TestEndOfStateRewritesNoHead(t *testing.T) {
 	t.Parallel()
 	s := newShardWithSecret(t, duckdb.Options{}, metric.AlertStateName)
@@ -118,6 +188,9 @@ func TestErasureOfTheHeadMayUseTheReserve(t *testing.T) {
 		t.Errorf("the obstacle is %v, want the full disk", obstacle)
 	}
 	disk.Store(duckdb.DiskFreeBytesMinDefault)
+	if err := s.EraseDeleted(t.Context(), 0); fault.KindOf(err) != fault.DiskFull {
+		t.Errorf("EraseDeleted=%v, want the full disk: a backup must not use the reserve", err)
+	}
 	s.erase()
 	s.checkSecret(true)
 }
@@ -153,7 +226,7 @@ func TestErasureBesideOverlappingStatements(t *testing.T) {
 
 func TestBlockedErasureWaitsForTheNextRequest(t *testing.T) {
 	t.Parallel()
-	s := newShardWithSecret(t, duckdb.Options{}, "spend")
+	s := newRewrittenShardWithSecret(t)
 	compactFully(t, s.Store, true)
 	end := s.RequestErasure()
 	must(t, s.HoldHead(t.Context(), func() { compactFully(t, s.Store, true) }))

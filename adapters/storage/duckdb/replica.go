@@ -34,7 +34,8 @@ type replica struct {
 	pinnedAt    atomic.Int64 // time of the last PinContent, in ns since 1970
 	sums        windowSums
 
-	wasErasureBlocked atomic.Bool // by statements, since the last RequestErasure
+	wasErasureBlocked   atomic.Bool // by statements, since the last RequestErasure or EraseDeleted
+	hasUnerasedSnapshot atomic.Bool // a snapshot that may still be kept has deleted samples
 
 	removedSinceCut atomic.Bool // samples were deleted or have expired
 	wasDiskFull     atomic.Bool // see plan.Disk

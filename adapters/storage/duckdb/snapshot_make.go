@@ -126,6 +126,9 @@ func (s *Store) copyAndPin(
 	if err := s.copyFile(ctx, w, path); err != nil {
 		return nil, kept, err
 	}
+	if s.stateOfFiles(r).AwaitsErasure() {
+		r.hasUnerasedSnapshot.Store(true)
+	}
 	return s.pin(r.id, shardfile.SealedFiles(r.head.Runs())), kept, nil
 }
 

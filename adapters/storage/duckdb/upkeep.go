@@ -1,12 +1,15 @@
 package duckdb
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/failure"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/shard"
 )
 
 // Upkeep returns, without blocking, the sealed files of all shards and the work that waits.
@@ -49,6 +52,54 @@ func (s *Store) CheckErased() (isErased bool, obstacle error) {
 	return obstacle == nil, obstacle
 }
 
+// EraseDeleted rewrites the files of a shard that hold samples which users had deleted before its last flush. The error
+// says why some are left.
+func (s *Store) EraseDeleted(ctx context.Context, id shard.ID) error {
+	ctx, end, err := s.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	r, err := s.usable(id)
+	if err != nil {
+		return err
+	}
+	if r.hasUnerasedSnapshot.Swap(false) {
+		s.snapshots.ReleaseAll(id) // MakeSnapshot would return it again.
+	}
+	if !s.stateOfFiles(r).AwaitsErasure() {
+		return nil
+	}
+	ctx, stopSharing := r.head.ShareProgress(ctx)
+	defer stopSharing()
+	r.maintaining.Lock()
+	defer r.maintaining.Unlock()
+	r.wasErasureBlocked.Store(false)
+	for ctx.Err() == nil {
+		step := plan.Next(s.stateOf(r), plan.Erasing)
+		if step.Kind == plan.Rest {
+			break
+		}
+		if err := s.takeStep(ctx, r, plan.Erasing); err != nil {
+			return fmt.Errorf("erase shard %d: %w", id, err)
+		}
+		if step.Kind == plan.RewriteHead && !r.wasErasureBlocked.Load() {
+			return cmp.Or(r.sealedObstacles(s.stateOf(r))...) // A new mark on the head is that of a later deletion.
+		}
+		if step.Kind == plan.RewriteHead {
+			break
+		}
+	}
+	state := s.stateOf(r)
+	if !state.AwaitsErasure() {
+		return nil
+	}
+	return cmp.Or(cmp.Or(r.erasureObstacles(state)...), context.Cause(ctx), error(errNoSpaceToErase))
+}
+
+var errNoSpaceToErase = failure.ErrDiskFull.WithKindAndMessage(fault.DiskFull,
+	"deleted samples are still on the disk, because a copy of the head does not fit, or its last flush has failed")
+
 // erasureObstacles returns for each file with deleted samples why it cannot be rewritten, or nil.
 func (r *replica) erasureObstacles(state plan.State) (all []error) {
 	if state.Head.HasDeleted && r.wasErasureBlocked.Load() {
@@ -61,6 +112,11 @@ func (r *replica) erasureObstacles(state plan.State) (all []error) {
 		}
 		all = append(all, r.erasureObstacle(damage, state.HeadBytesLacking()))
 	}
+	return append(all, r.sealedObstacles(state)...)
+}
+
+// sealedObstacles is erasureObstacles for the sealed files.
+func (r *replica) sealedObstacles(state plan.State) (all []error) {
 	for _, f := range state.Sealed {
 		switch bad, isBad := r.sealed.bad.get(f.File); {
 		case !f.AwaitsErasure():

@@ -14,6 +14,8 @@ const (
 	Background Mode = iota
 	// Requested also does what could wait, because someone has requested a flush. It scrubs nothing.
 	Requested
+	// Erasing only removes the samples that users have deleted from the files, because a backup waits for that.
+	Erasing
 )
 
 // Kind is the kind of a Step.
@@ -41,7 +43,7 @@ type Step struct {
 	Compactions [][]shardfile.Run
 	Inputs      []shardfile.Run
 	File        shardfile.FileRuns
-	IsErasure   bool // a user waits for this RewriteHead
+	IsErasure   bool // a user or a backup waits for this RewriteHead
 }
 
 // Next returns the most urgent step.
@@ -53,7 +55,26 @@ func Next(s State, mode Mode) Step {
 		return Step{Kind: Rest}
 	}
 	p := planner{State: s, mode: mode}
-	for _, rule := range []func() Step{
+	for _, rule := range p.rules() {
+		if step := rule(); step.Kind != Rest {
+			return step
+		}
+	}
+	return Step{Kind: Rest}
+}
+
+// planner has the rules of Next. One that does not apply returns the zero Step.
+type planner struct {
+	State
+	mode Mode
+}
+
+// rules returns the rules, the most urgent first.
+func (p planner) rules() []func() Step {
+	if p.mode == Erasing {
+		return []func() Step{p.dropDeadFile, p.reviewFile, p.rewriteFile, p.eraseHead}
+	}
+	return []func() Step{
 		// What frees disk space without needing any.
 		p.expireHead,
 		p.punchHoles,
@@ -69,18 +90,7 @@ func Next(s State, mode Mode) Step {
 		p.rewriteHeadOnFullDisk,
 		p.compactHead,
 		p.rewriteHead,
-	} {
-		if step := rule(); step.Kind != Rest {
-			return step
-		}
 	}
-	return Step{Kind: Rest}
-}
-
-// planner has the rules of Next. One that does not apply returns the zero Step.
-type planner struct {
-	State
-	mode Mode
 }
 
 // stepIf returns a step without arguments if it is due.

@@ -49,6 +49,9 @@ func (p planner) rewritable() []SealedFile {
 	if p.mode == Background && p.SinceRewriteFailed < rewritePause {
 		return nil
 	}
+	if p.mode == Erasing {
+		return slices.DeleteFunc(slices.Clone(p.Sealed), func(f SealedFile) bool { return !f.AwaitsErasure() })
+	}
 	return p.Sealed
 }
 
