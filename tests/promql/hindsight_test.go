@@ -17,6 +17,7 @@ import (
 func TestPagesAgreeWithHindsight(t *testing.T) {
 	t.Parallel()
 	buffered, mixed := scoreIncidents(t, 40, func(n uint64, _ runKind) *incident { return newIncident(n) })
+	checkPinned(t, buffered, mixed)
 	buffered.check(0.005, 0.01, 2)
 	mixed.check(0.1, 0.03, 2) // Peaks of aggregates are missed, since lost samples could have caused them.
 }
@@ -26,6 +27,7 @@ func TestPagesAgreeWithHindsight(t *testing.T) {
 func TestPagesAfterPowerCuts(t *testing.T) {
 	t.Parallel()
 	buffered, mixed := scoreIncidents(t, 14, newPowerCut)
+	checkPinned(t, buffered, mixed)
 	// A buffer does not help a sender that is off. A real dip just after its return looks like the gap, and is missed.
 	buffered.check(0.06, 0.03, 4)
 	mixed.check(0.1, 0.03, 4)
@@ -54,6 +56,42 @@ func scoreIncidents(t *testing.T, count uint64, draw func(uint64, runKind) *inci
 	t.Log("senders with buffers: ", buffered)
 	t.Log("some without buffers: ", mixed)
 	return buffered, mixed
+}
+
+// pinnedCounts has the counts of the fixed seed, with and without -short, for senders with buffers and for the others.
+// They do not vary by chance, so any change needs a reason.
+var pinnedCounts = map[string][2]string{
+	"TestPagesAgreeWithHindsight -short": {
+		"24 true pages, 0 missed, 0 late, 0 too brief, 0 repeated, 0 false",
+		"39 true pages, 3 missed, 0 late, 0 too brief, 0 repeated, 0 false",
+	},
+	"TestPagesAgreeWithHindsight": {
+		"274 true pages, 0 missed, 0 late, 0 too brief, 0 repeated, 0 false",
+		"296 true pages, 9 missed, 0 late, 0 too brief, 0 repeated, 4 false",
+	},
+	"TestPagesAfterPowerCuts -short": {
+		"55 true pages, 0 missed, 0 late, 0 too brief, 0 repeated, 0 false",
+		"62 true pages, 0 missed, 0 late, 0 too brief, 0 repeated, 1 false",
+	},
+	"TestPagesAfterPowerCuts": {
+		"180 true pages, 1 missed, 0 late, 0 too brief, 0 repeated, 0 false",
+		"155 true pages, 1 missed, 0 late, 1 too brief, 0 repeated, 2 false",
+	},
+}
+
+// checkPinned compares the counts of the fixed seed with pinnedCounts. Other incidents have only the bounds of check.
+func checkPinned(t *testing.T, buffered, mixed *score) {
+	t.Helper()
+	if buffered.isSample || testseed.Cases(t, 100) != 100 {
+		return
+	}
+	name := t.Name()
+	if testing.Short() {
+		name += " -short"
+	}
+	if got := [2]string{buffered.counts(), mixed.counts()}; got != pinnedCounts[name] {
+		t.Errorf("%s: the counts are\n%q, want\n%q", name, got, pinnedCounts[name])
+	}
 }
 
 // period is when an alert was notified as firing, in seconds after the outage.
@@ -86,11 +124,15 @@ func (s *score) String() string {
 	if len(s.delays) == 0 {
 		return "no pages"
 	}
-	return fmt.Sprintf("%d true pages, %d missed, %d late, %d too brief, %d repeated; %d false pages, "+
-		"%d false resolutions; median delay %.0f s, longest %.0f s, without pushed series %.0f s; %d of %d results wrong; "+
-		"digest %08x",
-		s.pages, s.missed, s.late, s.brief, s.repeated, s.falsePages, s.falseResolutions,
+	return fmt.Sprintf("%s; %d false resolutions; median delay %.0f s, longest %.0f s, without pushed series %.0f s; "+
+		"%d of %d results wrong; digest %08x",
+		s.counts(), s.falseResolutions,
 		s.delays[len(s.delays)/2], slices.Max(s.delays), s.unpushedDelay, s.wrongResults, s.results, s.digest)
+}
+
+func (s *score) counts() string {
+	return fmt.Sprintf("%d true pages, %d missed, %d late, %d too brief, %d repeated, %d false",
+		s.pages, s.missed, s.late, s.brief, s.repeated, s.falsePages)
 }
 
 // check takes the fractions of the true pages that may be missed and false, and the seconds by which a rule without
