@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/application/cluster/options"
 	"github.com/raftmetrics/raftmetrics/application/node"
 	"github.com/raftmetrics/raftmetrics/application/notify/lastresort"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -20,6 +21,7 @@ import (
 type identityStore interface {
 	replicas.MetaStore
 	outbound.Quarantine
+	options.Store
 	// Identify returns the stored identity, or stores a new one with this incarnation.
 	lastresort.PageStore
 	Identify(nodeID, storageKind string, incarnation uint64) (datadir.Identity, error)

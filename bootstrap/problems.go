@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/https"
 	"github.com/raftmetrics/raftmetrics/application/cluster/join"
+	"github.com/raftmetrics/raftmetrics/application/cluster/options"
 	"github.com/raftmetrics/raftmetrics/application/health"
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
@@ -29,11 +30,12 @@ func (n *Node) checks() []health.Check {
 		{Code: "retention_size", After: oversizeAfter, Find: n.ofMember(
 			func(m *member) string { return m.trimmer.FindExceeded() },
 		)},
+		{Code: "option_changed", Find: n.ofMember(func(m *member) string { return m.options.FindChanged() })},
 		{Code: "retention_ignored", Informational: true, Find: n.ofMember(
-			func(m *member) string { return n.config.FindIgnoredRetention(m.view.Retention()) },
+			func(m *member) string { return m.options.FindIgnored(options.RetentionName) },
 		)},
 		{Code: "retention_size_ignored", Informational: true, Find: n.ofMember(
-			func(m *member) string { return m.trimmer.FindIgnored() },
+			func(m *member) string { return m.options.FindIgnored(options.RetentionSizeName) },
 		)},
 		{Code: "auth_token_differs", After: clusterAfter, Informational: true, Find: n.ofMember(
 			func(m *member) string { return health.TokensDiffer(m.owners.View()) },

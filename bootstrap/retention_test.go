@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
@@ -163,38 +165,6 @@ func TestOperatorConfirmsAClockJump(t *testing.T) {
 	}
 }
 
-func TestWarnsOfAnotherRetention(t *testing.T) {
-	folder := t.TempDir()
-	start := func(retention string) string {
-		t.Helper()
-		log := newTestLog()
-		c, err := load(map[string]string{"DATA_DIR": folder, "SHARDS": "1", "RETENTION": retention},
-			map[string]string{"PORT": "0"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		n, err := NewNode(t.Context(), c, zerolog.New(log))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := during(t, n, func() { log.await(t, "member of the cluster") }); err != nil {
-			t.Fatal(err)
-		}
-		text, _ := log.read()
-		return text
-	}
-	const warning = "PUT /cluster/retention"
-	if log := start("30d"); strings.Contains(log, warning) {
-		t.Errorf("the founder warns: %s", log)
-	}
-	if log := start(""); strings.Contains(log, warning) {
-		t.Errorf("a node without RETENTION warns: %s", log)
-	}
-	if log := start("7d"); !strings.Contains(log, warning) || !strings.Contains(log, `"cluster":"30d"`) {
-		t.Errorf("no warning: %s", log)
-	}
-}
-
 func TestMistakenPatternInTheOption(t *testing.T) {
 	t.Parallel()
 	n, log := logged(t, map[string]string{"STORAGE": "memory", "SHARDS": "1", "RETENTION": "30d,db.*=1y,http_.*=5y"})
@@ -224,4 +194,35 @@ func TestMistakenPatternInTheOption(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// TestRestartWithAnotherRetention changes the option of a node on disk.
+func TestRestartWithAnotherRetention(t *testing.T) {
+	tier.Slow(t)
+	directory := t.TempDir()
+	f := func(option, wantPolicy, wantProblem string) {
+		t.Helper()
+		n := newNode(t, map[string]string{"DATA_DIR": directory, "SHARDS": "1", "RETENTION": option})
+		err := during(t, n, func() {
+			doRequest(t, n, http.MethodGet, "/cluster/retention", "")
+			err := fleet.Await(t.Context(), time.Minute, func(context.Context) error {
+				policy, problem := n.member.Load().view.Retention().String(), n.find("option_changed")
+				recorded, err := n.identity.Options()
+				if policy != wantPolicy || !strings.HasSuffix(problem, wantProblem) ||
+					(problem == "" && (wantProblem != "" || recorded["RETENTION"] != wantPolicy)) {
+					return fmt.Errorf("the policy is %s, the problem %q, the record %v", policy, problem, recorded)
+				}
+				return err
+			})
+			if err != nil {
+				t.Errorf("RETENTION=%s: %v", option, err)
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	f("30d", "30d", "")
+	f("1y,billing_*=0", "365d,billing_*=0", "")
+	f("7d,billing_*=0", "365d,billing_*=0", "raftmetrics retention set 7d 'billing_*=0'")
 }

@@ -167,13 +167,13 @@ func TestRetentionThatIsNotInForceIsNamed(t *testing.T) {
 		f("30d", "30d", false)
 		f("0", "5y", false)
 
-		if got := b.node.config.FindIgnoredRetention(b.node.member.Load().view.Retention()); got != "" {
+		if got := b.node.find("retention_ignored"); got != "" {
 			t.Errorf("with the option's policy: %s", got)
 		}
 		b.retain("30d")
 		err := fleet.Await(t.Context(), time.Minute, func(context.Context) error {
 			health := b.send(http.MethodGet, "/health", "") //nolint:contextcheck // it has the same context
-			for _, want := range []string{`"healthy"`, "retention_ignored", "RETENTION=1y", "0,orders=30d"} {
+			for _, want := range []string{`"healthy"`, "retention_ignored", "RETENTION=365d", "0,orders=30d"} {
 				if !strings.Contains(health, want) {
 					return fmt.Errorf("%s lacks %s", health, want)
 				}

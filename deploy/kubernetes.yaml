@@ -76,7 +76,7 @@ spec:
             - {name: ADVERTISE_ADDR, value: "$(NODE_ID).raftmetrics-nodes:8080"}
             - {name: CONTROL_HOSTS, value: "raftmetrics-0.raftmetrics-nodes:8080,raftmetrics-1.raftmetrics-nodes:8080,raftmetrics-2.raftmetrics-nodes:8080"}
             - {name: PROMETHEUS_CONFIG, value: /etc/raftmetrics/prometheus.yml}
-            - {name: RETENTION_SIZE, value: 10GiB} # half of the volume; only a new cluster takes it from here
+            - {name: RETENTION_SIZE, value: 10GiB} # half of the volume; a restart applies only a higher value
           ports: [{name: http, containerPort: 8080}]
           lifecycle: {preStop: {exec: {command: [sleep, "5"]}}} # until services and ingresses have dropped the pod
           startupProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 60}

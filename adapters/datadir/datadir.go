@@ -30,6 +30,7 @@ const (
 	stateFile      = "state.json"      // the latest known cluster state
 	metaFile       = "meta.json"       // the applied state of the meta group, on its members
 	retentionFile  = "retention.json"  // the retention time
+	optionsFile    = "options.json"    // the options of the last start whose values are in the cluster state
 	retiringFile   = "RETIRING"        // exists while a release up to b49fa00 empties the directory
 	unfinishedFile = "UNFINISHED"      // exists while a restore fills the directory, see Create
 	shardsFolder   = "shards"

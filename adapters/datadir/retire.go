@@ -24,7 +24,7 @@ const (
 )
 
 // recordFiles are all records. The membership is removed first: without it, a recovery ignores the others.
-var recordFiles = []string{membershipFile, stateFile, metaFile, retentionFile, nodeKeyFile, identityFile}
+var recordFiles = []string{membershipFile, stateFile, metaFile, retentionFile, optionsFile, nodeKeyFile, identityFile}
 
 // Retire durably moves the node's records, Raft log and shards into the quarantine, and touches no other file. The next
 // Identify begins a new incarnation. The records are copied first, so that a crash leaves no replica without them.

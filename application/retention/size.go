@@ -63,7 +63,6 @@ type TrimObserver interface {
 // TrimmerConfig configures a Trimmer.
 type TrimmerConfig struct {
 	Self      cluster.NodeID
-	Option    bytesize.Size // RETENTION_SIZE on this node
 	View      outbound.ClusterView
 	Heartbeat outbound.Heartbeat
 	Store     TrimStore
@@ -277,14 +276,4 @@ func (t *Trimmer) FindExceeded() string {
 	}
 	return fmt.Sprintf("this node has more data than the retention size of %v, and %s",
 		t.config.View.State().Retention().Size, *obstacle)
-}
-
-// FindIgnored describes an option that differs from the cluster's limit, or returns "".
-func (t *Trimmer) FindIgnored() string {
-	option, policy := t.config.Option, t.config.View.State().Retention()
-	if option == 0 || option == policy.Size {
-		return ""
-	}
-	return fmt.Sprintf("RETENTION_SIZE=%v is not in force, because it applies only to a new cluster; "+
-		"raftmetrics retention set --size %[1]v shows what it would delete, and applies it", option)
 }

@@ -106,7 +106,7 @@ func (n *sized) Usage() archive.Usage {
 
 func (n *sized) newTrimmer() *retention.Trimmer {
 	return retention.NewTrimmer(retention.TrimmerConfig{
-		Self: n.self, Option: 1 << 20, View: n, Heartbeat: n, Store: n, Proposer: n, Replicas: n, Flusher: n, Files: n,
+		Self: n.self, View: n, Heartbeat: n, Store: n, Proposer: n, Replicas: n, Flusher: n, Files: n,
 		Timer: &rig{}, Observer: n,
 	})
 }
@@ -132,9 +132,6 @@ func TestTrimmer(t *testing.T) {
 			}
 			if !strings.Contains(problem, wantProblem) || (problem == "") != (wantProblem == "") {
 				t.Errorf("%s: problem %q, want %q", name, problem, wantProblem)
-			}
-			if ignored := trimmer.FindIgnored(); (ignored == "") != (limit == 1<<20) {
-				t.Errorf("%s: the option is reported as %q", name, ignored)
 			}
 		})
 	}

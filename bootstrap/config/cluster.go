@@ -7,12 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -121,23 +118,4 @@ func (c Config) Settings() cluster.Settings {
 		s.ReplicationFactor = c.ReplicationFactor
 	}
 	return s
-}
-
-// WarnOfRetention logs a warning when RETENTION differs from the cluster's retention, which applies.
-func (c Config) WarnOfRetention(logger zerolog.Logger, state *cluster.State) {
-	if kept := state.Retention(); c.FindIgnoredRetention(kept) != "" {
-		logger.Warn().Stringer("configured", c.RetentionPolicy).Stringer("cluster", kept).
-			Msg("RETENTION differs from the cluster's retention, which applies; " +
-				"change that with PUT /cluster/retention")
-	}
-}
-
-// FindIgnoredRetention describes a RETENTION that differs from the cluster's policy, or returns "". It suggests no
-// command, since setting the option's value would remove the policy's other rules.
-func (c Config) FindIgnoredRetention(policy metric.RetentionPolicy) string {
-	if !c.IsSet("RETENTION") || c.RetentionPolicy.String() == policy.String() {
-		return ""
-	}
-	return "RETENTION=" + c.Retention + " is not in force, because it applies only to a new cluster; " +
-		"the cluster's policy is " + policy.String()
 }

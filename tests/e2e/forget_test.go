@@ -290,7 +290,7 @@ func TestRetention(t *testing.T) {
 	await("after the change", 96, 2)
 	write(http.StatusBadRequest, 200, 201) // but for keep_cpu, which has this sample
 	p.Kill()
-	p = start(t, folder, "RETENTION=30d") // which is logged, and does not hold
+	p = start(t, folder, "RETENTION=30d") // which does not undo the request
 	c = connect(t, p)
 	await("after a kill", 96, 2)
 	do(t, c, http.StatusOK, http.MethodPost, "/cluster/flush", "")
@@ -298,9 +298,7 @@ func TestRetention(t *testing.T) {
 	if got := await("when everything is kept again", 96, 2); got["keep_cpu"] != 480 {
 		t.Fatalf("%v: what a rule kept is gone", got)
 	}
-	if log := p.Log(); !strings.Contains(log, "RETENTION differs from the cluster's retention") {
-		t.Errorf("the server does not report the other RETENTION; its log:\n%s", log)
-	}
+	awaitText(t, "RETENTION=30d is not in force", p.Log)
 	stop(t, p)
 	c = connect(t, start(t, folder, "SHARDS=4"))
 	await("after an orderly stop", 96, 2)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // The retention policy in the server's JSON format.
@@ -39,7 +41,8 @@ func (c *factory) retention() *cobra.Command {
 			"Rules for metrics may follow,\n" +
 			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are " +
 			"deleted at once:\n" +
-			"the command shows how many, and in a terminal it prompts for confirmation.",
+			"the command shows how many, and prompts for confirmation, as it does before it removes a rule.\n" +
+			"Without a terminal, both need --yes.",
 	}, func(ctx context.Context, s *session) error { return runSetRetention(ctx, s, size) })
 	set.Flags().StringVar(&size, "size", "",
 		"`limit` for the data of each node, such as 100GiB, beyond which the oldest days expire; 0: none; "+
@@ -102,6 +105,7 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	if err != nil {
 		return err
 	}
+	before := policy
 	policy.Size = cmp.Or(size, policy.Size)
 	if len(s.args) > 0 {
 		if err := s.confirmRemovedRules(ctx, policy.Rules, rules); err != nil {
@@ -114,7 +118,7 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.previewRetention(ctx, body); err != nil {
+	if err := s.previewRetention(ctx, body, policy.keepsAllOf(before)); err != nil {
 		return err
 	}
 	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body},
@@ -122,7 +126,25 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	return err
 }
 
-// confirmRemovedRules names the rules that a new policy omits, and prompts in a terminal. The preview does not show
+// keepsAllOf is that of metric.RetentionPolicy. It is false if either policy is invalid.
+func (r retentionResponse) keepsAllOf(other retentionResponse) bool {
+	p, errP := r.parse()
+	q, errQ := other.parse()
+	return errP == nil && errQ == nil && p.KeepsAllOf(q)
+}
+
+func (r retentionResponse) parse() (p metric.RetentionPolicy, err error) {
+	p.Default, err = metric.ParseRetention("KEEP", r.Default)
+	errs := []error{err, p.Size.UnmarshalText([]byte(cmp.Or(r.Size, "0")))}
+	for _, rule := range r.Rules {
+		keep, err := metric.ParseRetention("KEEP", rule.Keep)
+		p.Rules = append(p.Rules, metric.RetentionRule{Pattern: rule.Metric, Keep: keep})
+		errs = append(errs, err)
+	}
+	return p, errors.Join(errs...)
+}
+
+// confirmRemovedRules names the rules that a new policy omits, and asks for confirmation. The preview does not show
 // them while their samples are still young.
 func (s *session) confirmRemovedRules(ctx context.Context, before, after []retentionRule) error {
 	var removed []string
@@ -136,12 +158,12 @@ func (s *session) confirmRemovedRules(ctx context.Context, before, after []reten
 	}
 	s.notef("Warning: this removes %s from the policy. To keep a rule, list it after the period.",
 		strings.Join(removed, " "))
-	return s.confirmIfTerminal(ctx, "Remove "+plural(len(removed), "rule")+"?")
+	return s.confirm(ctx, "Remove "+plural(len(removed), "rule")+"?")
 }
 
-// previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it prompts for
-// confirmation in a terminal.
-func (s *session) previewRetention(ctx context.Context, policy []byte) error {
+// previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it asks for
+// confirmation. A script needs none if the policy keepsAll that the present one keeps, so that it can be run again.
+func (s *session) previewRetention(ctx context.Context, policy []byte, keepsAll bool) error {
 	b, err := fetchJSON[backlogResponse](ctx, s,
 		client.Request{Method: http.MethodPost, Path: "/cluster/retention/preview", Body: policy})
 	for _, pattern := range b.Unmatched {
@@ -175,7 +197,11 @@ func (s *session) previewRetention(ctx context.Context, policy []byte) error {
 			s.notef("  and %s", plural(len(span.Metrics)-shownMax, "other metric"))
 		}
 	}
-	return s.confirmIfTerminal(ctx, "Delete the expired samples? This cannot be undone.")
+	const prompt = "Delete the expired samples? This cannot be undone."
+	if keepsAll || (err == nil && b.Estimated && b.Samples == 0) {
+		return s.confirmIfTerminal(ctx, prompt)
+	}
+	return s.confirm(ctx, prompt)
 }
 
 func countOf(samples int, exact bool) string {

@@ -398,23 +398,31 @@ func TestNodeRemovalPrintsRemainingReplicas(t *testing.T) {
 	says(unreachable, "No node other than c is reachable.")
 }
 
-func TestRetentionNamesRemovedRules(t *testing.T) {
+// TestRetentionNeedsConfirmationInScripts runs the command without a terminal.
+func TestRetentionNeedsConfirmationInScripts(t *testing.T) {
 	server := &fake{t: t, results: map[string]string{
-		"GET /cluster/retention":          `{"default":"30d","rules":[{"metric":"billing_*","keep":"0"}]}`,
-		"POST /cluster/retention/preview": `{"exact":true}`,
-		"PUT /cluster/retention":          `{"default":"14d"}`,
+		"GET /cluster/retention": `{"default":"30d","rules":[{"metric":"billing_*","keep":"0"}]}`,
+		"PUT /cluster/retention": `{"default":"14d"}`,
 	}}
-	f := func(args string, want bool) {
+	f := func(args, preview string, wantCode int, wantRemoval bool) {
 		t.Helper()
+		server.results["POST /cluster/retention/preview"] = preview
 		code, _, notes := server.run(strings.Fields("retention set " + args)...)
-		if code != 0 || strings.Contains(notes, "removes 'billing_*=0'") != want {
-			t.Errorf("%s: exit code %d with %q, want 0 and a warning: %v", args, code, notes, want)
+		if code != wantCode || strings.Contains(notes, "--yes") != (code != 0) ||
+			strings.Contains(notes, "removes 'billing_*=0'") != wantRemoval {
+			t.Errorf("%s: exit code %d with %q, want %d and a warning: %v", args, code, notes, wantCode, wantRemoval)
 		}
 	}
-	f("14d", true)
-	f("14d debug_*=1d --yes", true)
-	f("14d billing_*=10y", false)
-	f("--size 1GiB", false)
+	const none, some, unknown = `{"exact":true}`, `{"samples":7,"exact":true}`, `500 {"error":{"code":"internal"}}`
+	f("14d", none, 2, true)
+	f("14d debug_*=1d --yes", some, 0, true)
+	f("14d billing_*=10y", none, 0, false)
+	f("14d billing_*=0", some, 2, false)
+	f("14d billing_*=0", unknown, 2, false)
+	f("720h billing_*=0", some, 0, false) // The present policy has expired them.
+	f("1y billing_*=0", unknown, 0, false)
+	f("--size 1GiB", `{"estimated":true,"samples":0,"exact":true}`, 0, false)
+	f("--size 1GiB", `{"estimated":true,"samples":7,"exact":true}`, 2, false)
 }
 
 func TestAdministration(t *testing.T) {
@@ -445,14 +453,20 @@ func TestAdministration(t *testing.T) {
 			`such path"}}`: "The number of samples that would expire is unknown",
 	} {
 		f.results[preview] = response
-		f.expect("retention set 30d debug_*=7d -o table", 0, "METRICS     RETENTION\nall others  30d",
+		f.expect("retention set 30d debug_*=7d --yes -o table", 0, "METRICS     RETENTION\nall others  30d",
 			"GET /cluster/retention", preview+policy, "PUT /cluster/retention"+policy)
 		if _, _, errs := f.run("retention", "set", "30d", "debug_*=7d", "--yes"); !strings.HasPrefix(errs, want) {
 			t.Errorf("%s: says %q, want %q", response, errs, want)
 		}
 	}
 	f.results[preview] = `400 {"error":{"code":"invalid_argument","message":"default: is 30"}}`
-	f.expect("retention set 30", 2, "default: is 30", "GET /cluster/retention", preview+` {"default":"30","rules":[]}`)
+	f.expect(
+		"retention set 30 --yes",
+		2,
+		"default: is 30",
+		"GET /cluster/retention",
+		preview+` {"default":"30","rules":[]}`,
+	)
 	f.results["GET /cluster/retention"] = `{"default":"9d","rules":[],"size":"1GiB"}`
 	f.results[preview] = `{"estimated":true}`
 	for args, body := range map[string]string{
