@@ -408,12 +408,12 @@ func operations(t *testing.T, n *Node) (list []string) {
 func TestEveryPortIsAuthorized(t *testing.T) {
 	free := map[string]string{
 		"Memory": "has nothing of what is stored", "Watcher": "gets the caller's own queries", "Now": "is the time",
-		"Statements": "reads by confined ports, see buildRequests", "Features": "is the format level",
-		"SenderID":  "only identifies the cluster's own remote writes",
-		"Senders":   "checks the caller's permission itself, and shows it nothing that it reads",
-		"Importer":  "writes by a confined port; see TestCountsNeedTheRightToRead for what it reads",
-		"Queries":   "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
-		"Summaries": "reads by confined ports, which TestRestrictedTokenSeesNothingElse shows",
+		"Statements": "reads by confined ports, see buildRequests",
+		"SenderID":   "only identifies the cluster's own remote writes",
+		"Senders":    "checks the caller's permission itself, and shows it nothing that it reads",
+		"Importer":   "writes by a confined port; see TestCountsNeedTheRightToRead for what it reads",
+		"Queries":    "reads through authz.Reader, which TestRestrictedTokenSeesNothingElse shows",
+		"Summaries":  "reads by confined ports, which TestRestrictedTokenSeesNothingElse shows",
 	}
 	n := newNode(t, map[string]string{"STORAGE": "memory", "SHARDS": "1"})
 	err := during(t, n, func() {

@@ -38,11 +38,10 @@ func (s Scope) String() string { return scopeNames[s] }
 // DevelopmentToken is the token of nodes that have none configured. It is documented, so it protects nothing.
 const DevelopmentToken = "local-dev-token-123" //nolint:gosec // not a secret: the README names it
 
-// developmentTokens are DevelopmentToken and the token that the first release documented. They are interchangeable.
-var developmentTokens = []string{DevelopmentToken, "raftmetrics-dev-token"}
-
-// IsPublic reports whether the token is documented and therefore not secret.
-func IsPublic(token string) bool { return slices.Contains(developmentTokens, token) }
+// IsPublic reports whether the token is or was documented, and therefore not secret.
+func IsPublic(token string) bool {
+	return token == DevelopmentToken || token == "raftmetrics-dev-token"
+}
 
 // Caller is the sender of a request, identified by its token. The zero Caller has no token.
 type Caller struct {
@@ -181,17 +180,11 @@ func (t *Tokens) AddAdmin(name, token string) {
 }
 
 func (t *Tokens) addAdminLocked(name, token string) {
-	same := []string{token}
-	if IsPublic(token) {
-		same = developmentTokens
-	}
-	t.mu.admin = cmp.Or(t.mu.admin, keyOf(same[0]))
-	for _, s := range same {
-		d := sha256.Sum256([]byte(s))
-		t.mu.fixed[d] = Caller{
-			name: name, key: keyOf(s), scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(s),
-			lastUse: t.lastUseLocked(d),
-		}
+	t.mu.admin = cmp.Or(t.mu.admin, keyOf(token))
+	d := sha256.Sum256([]byte(token))
+	t.mu.fixed[d] = Caller{
+		name: name, key: keyOf(token), scopes: [Admin + 1]bool{Admin: true}, public: IsPublic(token),
+		lastUse: t.lastUseLocked(d),
 	}
 }
 

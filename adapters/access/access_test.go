@@ -174,12 +174,11 @@ func TestAdminFingerprint(t *testing.T) {
 		}
 	}
 	a.AddAdmin("a", "one-token")
-	a.AddAdmin("a", `"one-token"`)
 	b.AddAdmin("b", "one-token")
 	f("cluster", true)
 	f("another cluster", false)
-	b.ReplaceAdmin("b", developmentTokens[0])
+	b.ReplaceAdmin("b", DevelopmentToken)
 	f("cluster", false)
-	a.ReplaceAdmin("a", developmentTokens[1])
+	a.ReplaceAdmin("a", DevelopmentToken)
 	f("cluster", true)
 }

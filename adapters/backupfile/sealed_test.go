@@ -22,7 +22,6 @@ var sealedContents = []string{strings.Repeat("January ", 100), "February"}
 func withSealed(t *testing.T, contents []string) (b outbound.Backup, data []string, file []byte) {
 	t.Helper()
 	b, data = sample(t)
-	b.Chunks = true
 	for _, content := range contents {
 		b.Shards[0].Sealed = append(b.Shards[0].Sealed,
 			shard.SealedFile{SHA256: sha256.Sum256([]byte(content)), Bytes: int64(len(content))})

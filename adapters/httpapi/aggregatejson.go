@@ -29,8 +29,7 @@ func estimateBytes(results []aggregate.Result, aggregations int) int {
 
 // resultOptions select the optional fields of a result.
 type resultOptions struct {
-	approximate bool           // the error bound of quantiles
-	zone        *calendar.Zone // the start of each window in this zone, unless nil
+	zone *calendar.Zone // the start of each window in this zone, unless nil
 }
 
 // writeResults appends the results for several metrics.
@@ -58,9 +57,6 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	}
 	if a.Truncated {
 		t.Buf = append(t.Buf, `,"truncated":true`...)
-	}
-	if o.approximate {
-		t.Buf = append(t.Buf, `,"approximate":{"relative_error":0}`...)
 	}
 	if a.HeldShare != nil {
 		t.Buf = response.AppendNumber(append(t.Buf, `,"held_share":`...), *a.HeldShare)

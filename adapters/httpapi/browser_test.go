@@ -16,10 +16,9 @@ func TestCrossOriginRequests(t *testing.T) {
 	rg := newRig(t, func(c *Config) { c.Tokens.AddAdmin("AUTH_TOKEN", access.DevelopmentToken) })
 	rg.acceptWrites()
 	rg.health.EXPECT().Health(gomock.Any()).AnyTimes().Return(healthy)
-	public := access.DevelopmentToken
 	f := func(want int, host string, headers ...string) {
 		t.Helper()
-		r := request("POST", "/write?p="+public, "m a=1", headers...)
+		r := request("POST", "/write?p="+access.DevelopmentToken, "m a=1", headers...)
 		r.Header.Del("Authorization")
 		r.Host = host
 		w := rg.do(r)
@@ -40,13 +39,11 @@ func TestCrossOriginRequests(t *testing.T) {
 	f(no, "localhost:8080", "Sec-Fetch-Site", "same-site")
 	f(no, "localhost:8080", "Origin", "https://example.com")
 	f(no, "localhost:8080", "Origin", "null")
-	for _, public = range []string{"raftmetrics-dev-token", access.DevelopmentToken} {
-		f(yes, "localhost:8080")
-		// With DNS rebinding, the page's name resolves to this server and counts as the same site.
-		f(no, "example.com:8080", "Origin", "http://example.com:8080", "Sec-Fetch-Site", "same-origin")
-		f(no, "example.com")
-		f(no, "127.0.0.1.example.com:8080")
-	}
+	f(yes, "localhost:8080")
+	// With DNS rebinding, the page's name resolves to this server and counts as the same site.
+	f(no, "example.com:8080", "Origin", "http://example.com:8080", "Sec-Fetch-Site", "same-origin")
+	f(no, "example.com")
+	f(no, "127.0.0.1.example.com:8080")
 	for _, host := range []string{"127.0.0.1:8080", "[::1]:8080", "::1", "worker-1:8080", "worker-1"} {
 		f(yes, host)
 	}

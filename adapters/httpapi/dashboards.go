@@ -43,7 +43,7 @@ type (
 	}
 	chartJSON struct {
 		chartFields
-		// Version repeats the dashboard's from versionInCharts on, and is ignored in requests.
+		// Version is ignored. Dashboards that were read from release 695281ac, and saved as files, have it.
 		Version int `json:"version,omitempty"`
 	}
 	chartFields struct {
@@ -58,20 +58,12 @@ type (
 	}
 )
 
-// versionInCharts is the first version that each chart repeats. The console of version 2 sends back its own version, but
-// all fields of the charts. So a node of its release rejects an edit of what it has read from a newer one.
-const versionInCharts = 3
-
 func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 	j := dashboardJSON{
 		Name: d.Name, Revision: d.Revision, Imported: d.Imported, Version: d.Version, Charts: []chartJSON{},
 	}
 	for _, c := range d.Charts {
-		chart := chartJSON{chartFields: chartFields(c)}
-		if d.Version >= versionInCharts {
-			chart.Version = d.Version
-		}
-		j.Charts = append(j.Charts, chart)
+		j.Charts = append(j.Charts, chartJSON{chartFields: chartFields(c)})
 	}
 	for _, v := range d.Variables {
 		j.Variables = append(j.Variables, variableJSON(v))

@@ -210,8 +210,7 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 	f("metric=requests&agg=duration&where=value>10&hold=30s&from=now")
 	f("metric=requests&agg=increase,rate&window=5m&tag.host=a")
 	f("metric=requests&agg=p95&tag.host=a")
-	f("metric=requests&agg=p95&approx=1&tag.host=a")
-	f("metric=requests&agg=p95&approx=0&tag.host=a")
+	f("metric=requests&agg=p95&tag.host=a")
 	f("metric=requests&agg=count&where=value>5")
 	f("metric=requests&agg=count&where=value%20%3C=%205")
 	f("metric=requests&agg=max&group_by=host&top=2")
@@ -237,7 +236,6 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 		"metric=a&top=1&bottom=1&group_by=host",
 		"metric=a&limit=1000001&group_by=host",
 		"metric=a&limit=5",
-		"metric=a&approx=yes",
 		"metric=a&agg=p100",
 		"metric=a&match.host=(",
 		"metric=a&match.host=a&match.host=b",

@@ -18,7 +18,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/summary"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -152,7 +151,6 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 	clock.EXPECT().Now().AnyTimes().Return(received.Time())
 	notifying, routed := &notifications{}, &routedAlerts{}
 	err = rg.SetPorts(Ports{
-		Features: meta.FormatLevel(),
 		Recorder: rg.recorder, Queries: rg.queries, Statements: rg.statements, Cluster: rg.cluster, Storage: rg.storage,
 		Running: rg.running, Rules: rg.rules, Targets: rg.rules, Dashboards: rg.dashboards,
 		Senders: rg.senders, Separations: rg.separations,

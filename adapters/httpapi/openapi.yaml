@@ -118,7 +118,6 @@ paths:
         - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}
         - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the lowest value of the first aggregation}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: The maximum number of groups}
-        - {name: approx, in: query, deprecated: true, schema: {type: string, enum: ["0", "1"]}, description: Has no effect; quantiles are exact}
         - $ref: "#/components/parameters/tags"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
@@ -1509,7 +1508,7 @@ paths:
                         differing_days:
                           type: array
                           items: {type: string}
-                          description: The days in UTC on which the replicas differ, such as 2026-12-01; from format level 7 on
+                          description: The days in UTC on which the replicas differ, such as 2026-12-01
         default: {$ref: "#/components/responses/Error"}
   /cluster/flush:
     post:
@@ -2132,7 +2131,7 @@ components:
         name: {type: string}
         revision: {type: integer, description: Increases with each change}
         imported: {type: boolean, description: It came from Grafana}
-        version: {type: integer, description: "2 or 3 if it has settings that older releases lack"}
+        version: {type: integer, description: "2 to 4 if it has newer settings; send it back with a change"}
         omitted: {$ref: "#/components/schemas/OmittedPanels"}
         charts: {$ref: "#/components/schemas/Charts"}
         variables: {$ref: "#/components/schemas/Variables"}
@@ -2181,7 +2180,7 @@ components:
           row: {type: string, description: The title of the row that consecutive charts share}
           row_collapsed: {type: boolean}
           row_repeat: {type: string}
-          version: {type: integer, description: "The dashboard's version, from 3 on, so that older nodes reject the chart. Ignored in requests."}
+          version: {type: integer, writeOnly: true, description: Ignored}
     RuleDefinition:
       type: object
       required: [expr]
@@ -2342,7 +2341,6 @@ components:
       required: [metric]
       properties:
         metric: {type: string}
-        approximate: {type: object, properties: {relative_error: {type: number, format: double}}, description: Only with approx=1}
         truncated: {type: boolean, description: Only if limit has omitted groups}
         held_share: {type: number, format: double, description: "Only with time_avg, integral or duration: the share of their time that lies after the last samples of series"}
         aggregations: {$ref: "#/components/schemas/Aggregations"}

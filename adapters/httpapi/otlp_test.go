@@ -9,7 +9,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -65,21 +64,5 @@ func TestOTLP(t *testing.T) {
 		if got := w.Header().Get("Content-Type"); c.contentType != "text/plain" && got != c.contentType {
 			t.Errorf("%.20q as %s gets a response of type %s", c.body, c.contentType, got)
 		}
-	}
-}
-
-// TestDeltasNeedFormatLevel sends a delta to a cluster that may still have nodes of an earlier release.
-func TestDeltasNeedFormatLevel(t *testing.T) {
-	t.Parallel()
-	rg := newRig(t, nil)
-	ports := rg.ports
-	ports.Features = cluster.DeltaSeries.Level() - 1
-	if err := rg.SetPorts(ports); err != nil {
-		t.Fatal(err)
-	}
-	body := strings.Replace(gaugeJSON, `"gauge":{`, `"sum":{"aggregationTemporality":1,`, 1)
-	got := rg.do(request("POST", "/v1/metrics", body, "Content-Type", "application/json")).Body.String()
-	if !strings.Contains(got, "POST /cluster/upgrade") || !strings.Contains(got, `"rejectedDataPoints":"2"`) {
-		t.Errorf("response %s", got)
 	}
 }

@@ -81,7 +81,7 @@ func latestRequest(p params.Params, encodedName string) (req inbound.LatestReque
 }
 
 // aggregateParams are the parameters of GET /aggregate.
-var aggregateParams = slices.Concat(params.OfAggregate, []string{"approx", "level", "freshness", "timeout"})
+var aggregateParams = slices.Concat(params.OfAggregate, []string{"level", "freshness", "timeout"})
 
 // getAggregate serves aggregations over the samples of one or more metrics, with a separate result for each metric.
 func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[string]string) (err error) {
@@ -96,10 +96,6 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 	requests, err := p.AggregateRequests(names)
 	if err != nil {
 		return err
-	}
-	approx, _ := p.Get("approx")
-	if approx != "" && approx != "0" && approx != "1" {
-		return fault.Field("approx", "is "+fault.Quote(approx), "1 or 0; quantiles are exact with both")
 	}
 	ctx, end, err := s.beginRead(x, r, p, requests[0].Requirement)
 	if err != nil {
@@ -118,7 +114,7 @@ func (s *Server) getAggregate(x *response.Exchange, r *http.Request, _ map[strin
 	if err != nil {
 		return err
 	}
-	options := resultOptions{approximate: approx == "1"}
+	var options resultOptions
 	if _, given := p.Get("timezone"); given {
 		options.zone = new(p.Zone)
 	}

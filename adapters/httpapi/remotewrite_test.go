@@ -61,8 +61,8 @@ func TestRemoteWrite(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.recorder.EXPECT().Record(gomock.Any(), gomock.Any()).DoAndReturn(
 		func(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-			if req.Rule != write.KeepValues || !req.Special || req.Rejections == nil || req.Idempotency != nil {
-				t.Errorf("the request is %+v, want one that replaces, with special values, and records rejections", req)
+			if req.Rule != write.KeepValues || req.Rejections == nil || req.Idempotency != nil {
+				t.Errorf("the request is %+v, want one that replaces and records rejections", req)
 			}
 			if first := req.Observations[0].At(0); first.Series().Key() != "up" || first.Timestamp() != 1_000_000 ||
 				!metric.IsStale(req.Observations[1].At(0).Value()) {

@@ -38,8 +38,6 @@ func TestGoldenSeries(t *testing.T) {
 	ranked := inbound.Listed{Items: []string{"700\tcpu", "3\ta\"b"}, Truncated: true}
 	f("/series/top", ranked, nil)
 	f("/series/top?by=value&metric=cpu&key=host&limit=1", inbound.Listed{Items: ranked.Items}, nil)
-	_, unknownKind := metric.NewListing(metric.ListingSpec{})
-	f("/series/top?by=value&metric=cpu&key=host", ranked, unknownKind)
 	f("/series/top?by=value&key=host", ranked, nil)
 	f("/series/top?by=value&metric=cpu", ranked, nil)
 	f("/series/top?by=tag&ended=true", ranked, nil)
@@ -58,8 +56,7 @@ func TestGoldenSeries(t *testing.T) {
 	golden(t, "series.txt", tr.String())
 }
 
-// TestGoldenTagRanking checks that values are counted in all shards, and that the tags of all metrics keep the order of
-// release 078e8c6.
+// TestGoldenTagRanking checks that values are counted in all shards.
 func TestGoldenTagRanking(t *testing.T) {
 	rg := newRig(t, nil)
 	rg.queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(

@@ -149,7 +149,7 @@ func (q *querier) list(ctx context.Context, spec metric.ListingSpec) (inbound.Li
 	if err == nil || ctx.Err() != nil {
 		return long, err
 	}
-	return listed, nil // marked as truncated: memory is short, or a node of format level 4 rejects the limit
+	return listed, nil // marked as truncated, since memory is short
 }
 
 func (q *querier) listOnce(ctx context.Context, spec metric.ListingSpec) (listed inbound.Listed, err error) {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -50,9 +51,6 @@ func drawQuery(t *rapid.T) aggregate.Query {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if rapid.Bool().Draw(t, "framed") {
-		window = window.Framed(metric.Interval{From: 30, To: 220})
-	}
 	spec := aggregate.QuerySpec{
 		Metric: testName(t), Window: window,
 		GroupBy: rapid.SampledFrom([][]string{nil, {"x"}, {"x", "y"}}).Draw(t, "group_by"),
@@ -67,6 +65,7 @@ func drawQuery(t *rapid.T) aggregate.Query {
 	if spec.Detail&aggregate.DetailRates == 0 {
 		spec.Detail &^= aggregate.DetailNeighbours
 	} else {
+		spec.Detail |= aggregate.DetailNeighbours
 		spec.Hold = aggregate.Hold{Now: 240, Lookback: 50}
 	}
 	if spec.Detail&aggregate.DetailHolds != 0 {
@@ -160,7 +159,6 @@ func plainDetails(p aggregate.Partial) []any {
 	return []any{d.Ends, d.Sums, d.Steps, d.Spans}
 }
 
-// TestManyGroups sends more groups than release b49fa00 allows unasked.
 func TestManyGroups(t *testing.T) {
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), GroupBy: []string{"x"}})
 	if err != nil {
@@ -184,13 +182,9 @@ func TestManyGroups(t *testing.T) {
 	if got, err := decodeTable(message, sent); err != nil || len(got.Groups) != 12_000 {
 		t.Errorf("%d groups, %v; want 12000", len(got.Groups), err)
 	}
-	if !encodeQuery(q).GetManyGroups() {
-		t.Error("a node of that release would reject the query")
-	}
 }
 
-// TestShiftedWindowsAreSentOrRejected also covers nodes up to a1cfe700, which ignore the offset's field.
-func TestShiftedWindowsAreSentOrRejected(t *testing.T) {
+func TestShiftedWindowsAreSent(t *testing.T) {
 	for text, offset := range map[string]calendar.WindowOffset{"1h": {Micros: -5}, "1y": {Months: 3, Micros: 7}} {
 		w, errWindow := calendar.ParseWindowIn(text, calendar.Zone{})
 		w, errOffset := w.WithOffset(offset)
@@ -201,9 +195,6 @@ func TestShiftedWindowsAreSentOrRejected(t *testing.T) {
 		m := encodeQuery(q)
 		if got, err := decodeQuery(m); err != nil || got.Window().Start(0) != w.Start(0) {
 			t.Errorf("%s: the window starts at %v, %v; want %v", text, got.Window().Start(0), err, w.Start(0))
-		}
-		if _, err := decodeUnshiftedWindow(m.GetWindowWidth(), m.GetCalendar()); !aggregate.IsUnknownWindow(err) {
-			t.Errorf("%s: an older node returns %v, want a rejection", text, err)
 		}
 	}
 }
@@ -496,5 +487,21 @@ func TestMutatedQueriesAndTables(t *testing.T) {
 				_, _ = decodeTable(m, q)
 			}
 		}, request, response)
+	}
+}
+
+// TestRetiredRatesAreRejected sends the forms of rate whose fields or details a node must not ignore.
+func TestRetiredRatesAreRejected(t *testing.T) {
+	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	framed, bare := encodeQuery(q), encodeQuery(q)
+	framed.Frame = []int64{1, 2}
+	bare.Detail = uint32(aggregate.DetailSteps | aggregate.DetailRates)
+	for field, m := range map[string]*workerpb.Query{"frame": framed, "detail": bare} {
+		if _, err := decodeQuery(m); err == nil || !strings.Contains(err.Error(), field+": ") {
+			t.Errorf("%v, want a rejection that names %s", err, field)
+		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // sumsPerCell is the number of values per cell in the steps column: three sums, each with its compensation.
 const sumsPerCell = 6
 
-// columnOf returns the column of a measure. The spread measure, which release 03c388b knows, has its own.
+// columnOf returns the column of a measure. The spread measure has its own.
 func columnOf(m *workerpb.Details, of *aggregate.Measure) *[]float64 {
 	if of.Detail == aggregate.DetailSpread {
 		return &m.Spreads

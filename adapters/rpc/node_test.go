@@ -45,7 +45,6 @@ func TestReport(t *testing.T) {
 		Shards:       testStatus(),
 		Clock:        1_700_000_000_000_000,
 		DiskFree:     new(int64(0)),
-		Setup:        "abc",
 		MakesBackups: true,
 		Upkeep: cluster.Upkeep{
 			SealedFiles:       1,
@@ -101,7 +100,6 @@ func TestReportsOfAnotherNode(t *testing.T) {
 			ClockOffset: new(-time.Second),
 			Version:     "v2",
 			FormatLevel: 3,
-			Setup:       "abc",
 		},
 		{Node: newNode(t, "b", 1).ID(), Age: time.Minute},
 		{Node: newNode(t, "c", 1).ID(), Shards: []outbound.ShardStatus{}},
@@ -152,25 +150,25 @@ func TestFlushAndDigest(t *testing.T) {
 		DaysOmitted: true,
 	}
 	r.EXPECT().Flush(gomock.Any()).Return(nil)
-	r.EXPECT().DigestAt(gomock.Any(), shard.ID(3), uint64(77), outbound.DigestByDay).Return(want, nil)
+	r.EXPECT().DigestAt(gomock.Any(), shard.ID(3), uint64(77)).Return(want, nil)
 	if err := p.Client(r.id).Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if got, err := p.Client(r.id).
-		DigestAt(t.Context(), 3, 77, outbound.DigestByDay); err != nil ||
+		DigestAt(t.Context(), 3, 77); err != nil ||
 		!cmp.Equal(got, want) {
 		t.Errorf("digest=%+v, %v", got, err)
 	}
 	r.EXPECT().Flush(gomock.Any()).Return(fmt.Errorf("flush: %w", fault.New(fault.DiskFull, "disk_full", "no room")))
 	unknown := fault.New(fault.Unavailable, "mark_unknown", "no such mark").WithDetail("shard", 3)
 	r.EXPECT().
-		DigestAt(gomock.Any(), shard.ID(3), uint64(78), outbound.DigestOfSeries).
+		DigestAt(gomock.Any(), shard.ID(3), uint64(78)).
 		Return(outbound.ReplicaDigest{}, unknown)
 	if err := p.Client(r.id).Flush(t.Context()); fault.KindOf(err) != fault.DiskFull {
 		t.Errorf("err=%v, want a full disk", err)
 	}
 	if _, err := p.Client(r.id).
-		DigestAt(t.Context(), 3, 78, outbound.DigestOfSeries); fault.From(err).
+		DigestAt(t.Context(), 3, 78); fault.From(err).
 		Code() !=
 		"mark_unknown" {
 		t.Errorf("err=%v, want an unknown mark", err)
@@ -196,7 +194,7 @@ func TestFlushSurvivesBrokenConnection(t *testing.T) {
 				conns <- conn
 			}
 			return conn, err
-		}, cluster.Claims.Level())
+		})
 		calls := 0
 		r.EXPECT().Flush(gomock.Any()).Times(c.calls).DoAndReturn(func(ctx context.Context) error {
 			conn := <-conns
@@ -234,14 +232,14 @@ func TestLongCallsUseCallersDeadline(t *testing.T) {
 		return ctx.Err()
 	}
 	r.EXPECT().Flush(gomock.Any()).DoAndReturn(respond).Times(2)
-	r.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-		func(ctx context.Context, _ shard.ID, _ uint64, _ outbound.DigestKind) (outbound.ReplicaDigest, error) {
+	r.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
+		func(ctx context.Context, _ shard.ID, _ uint64) (outbound.ReplicaDigest, error) {
 			return outbound.ReplicaDigest{}, respond(ctx)
 		}).Times(2)
 	for name, call := range map[string]func(context.Context) error{
 		"flush": func(ctx context.Context) error { return p.Client(r.id).Flush(ctx) },
 		"digest": func(ctx context.Context) error {
-			_, err := p.Client(r.id).DigestAt(ctx, 1, 2, outbound.DigestOfSeries)
+			_, err := p.Client(r.id).DigestAt(ctx, 1, 2)
 			return err
 		},
 	} {

@@ -18,7 +18,7 @@ import (
 func TestOwnershipOfAnotherNode(t *testing.T) {
 	r := newRemote(t)
 	want := []ownership.Relayed{{Current: true, Version: 8, Report: ownership.Report{
-		Node: r.id, Legacy: true, Leads: map[shard.ID]uint64{3: 9}, Cut: []cluster.NodeID{newNode(t, "other", 1).ID()},
+		Node: r.id, Leads: map[shard.ID]uint64{3: 9}, Cut: []cluster.NodeID{newNode(t, "other", 1).ID()},
 		Inventory: ownership.Inventory{}.With(ownership.AlertingGroup, []uint64{1, 1 << 63}),
 		Status: ownership.Status{
 			Delivery: [ownership.Receivers]ownership.Delivery{ownership.Working, ownership.Failing},
@@ -31,7 +31,7 @@ func TestOwnershipOfAnotherNode(t *testing.T) {
 			RoutingFailure: "a receiver fails",
 			Failures:       []target.Failure{{Part: target.PartJob, Name: "job", Reason: "no CA"}},
 
-			FailingIntegrations: 2, RouterFailover: true, Storing: true, InFlight: []uint64{7},
+			FailingIntegrations: 2, Storing: true, InFlight: []uint64{7},
 			Problems: map[string]string{"disk_full": "the disk is full"}, Corrupt: []shard.ID{3},
 		},
 	}}}

@@ -41,8 +41,7 @@ func TestLinksAreDownUntilThePathCarriesPadding(t *testing.T) {
 		},
 	}
 	dials := make(states.Dials, 1)
-	p := rpc.NewPeers(dialer, func(cluster.NodeID) (string, bool) { return r.address, true }, dials,
-		cluster.Claims.Level())
+	p := rpc.NewPeers(dialer, func(cluster.NodeID) (string, bool) { return r.address, true }, dials)
 	defer p.Close()
 	bytesMax.Store(9000)
 	if first, err := p.Dial(t.Context(), r.id, link.RPC); err == nil { // It does not wait for the check.
@@ -72,7 +71,7 @@ func TestLinksAreDownUntilThePathCarriesPadding(t *testing.T) {
 func TestATimeoutOfConnectingIsNotTheCallers(t *testing.T) {
 	c := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Err: context.DeadlineExceeded}
-	}, cluster.Claims.Level())
+	})
 	defer c.Close()
 	if _, err := c.Shards(t.Context()); fault.KindOf(err) != fault.Unavailable {
 		t.Errorf("Shards: %v, want an unavailable node", err)

@@ -2,7 +2,6 @@ package rpc_test
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -18,10 +17,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/stream"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // TestProposalsToStoppedPeerAreAmbiguous proposes to a node whose process is stopped while its kernel still accepts
@@ -101,52 +98,38 @@ func TestPanicFailsOnlyOneProposal(t *testing.T) {
 	}
 }
 
-// TestClaims sends claims in both forms, and what release 03c388b sends.
 func TestClaims(t *testing.T) {
 	r := newRemote(t)
 	client := r.peers(t).Client(r.id)
 	claim := []byte("a key and a digest")
-	r.EXPECT().Claim(gomock.Any(), shard.ID(3), claim).Return([]byte("free"), nil).Times(3)
+	r.EXPECT().Claim(gomock.Any(), shard.ID(3), claim).Return([]byte("free"), nil)
 	r.EXPECT().Claim(gomock.Any(), shard.ID(3), claim).Return(nil, outbound.ErrNotProposed)
-	for range 2 {
-		if got, err := client.Claim(t.Context(), 3, claim); err != nil || string(got) != "free" {
-			t.Errorf("by new frames %v: %q, %v", r.newClaims.Load(), got, err)
-		}
-		r.newClaims.Store(true)
-	}
-	command, _ := hex.DecodeString("0408000000") // from that release's golden file, up to the key
-	if got, err := client.Propose(t.Context(), 3, append(command, claim...)); err != nil || string(got) != "free" {
-		t.Errorf("as release 03c388b: %q, %v", got, err)
+	if got, err := client.Claim(t.Context(), 3, claim); err != nil || string(got) != "free" {
+		t.Errorf("Claim=%q, %v", got, err)
 	}
 	if _, err := client.Claim(t.Context(), 3, claim); !errors.Is(err, outbound.ErrNotProposed) {
 		t.Errorf("at a node that does not lead the shard: %v", err)
 	}
 }
 
-// TestGoldenClaims pins the bytes sent to nodes of this release and the previous one.
+// TestGoldenClaims pins the bytes that are sent.
 func TestGoldenClaims(t *testing.T) {
-	f := func(newClaims bool, want string) {
-		t.Helper()
-		near, far := net.Pipe()
-		client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
-			return near, nil
-		},
-			states.Gate(cluster.Claims, func() bool { return newClaims }))
-		defer client.Close()
-		got := make(chan string, 1)
-		go func() {
-			kind, payload, err := frame.NewReader(far, frame.Limits{frame.Claim: 100, frame.Propose: 100}).Next()
-			got <- fmt.Sprintf("%d %x %v", kind, payload, err)
-			_, _ = far.Write(framed(frame.ProposalOutcome, 1, 'o', 'k'))
-		}()
-		outcome, err := client.Claim(t.Context(), 3, []byte("claim"))
-		if sent := <-got; sent != want || err != nil || string(outcome) != "ok" {
-			t.Errorf("sent %s, want %s; outcome %q, %v", sent, want, outcome, err)
-		}
+	near, far := net.Pipe()
+	client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
+		return near, nil
+	})
+	defer client.Close()
+	got := make(chan string, 1)
+	go func() {
+		kind, payload, err := frame.NewReader(far, frame.Limits{frame.Claim: 100}).Next()
+		got <- fmt.Sprintf("%d %x %v", kind, payload, err)
+		_, _ = far.Write(framed(frame.ProposalOutcome, 1, 'o', 'k'))
+	}()
+	const want = "16 0103b0ea01636c61696d <nil>" // number 1, shard 3, 30 s
+	outcome, err := client.Claim(t.Context(), 3, []byte("claim"))
+	if sent := <-got; sent != want || err != nil || string(outcome) != "ok" {
+		t.Errorf("sent %s, want %s; outcome %q, %v", sent, want, outcome, err)
 	}
-	// number 1, shard 3, 30 s
-	f(true, "16 0103b0ea01636c61696d <nil>")
-	f(false, "8 0103b0ea010408000000636c61696d <nil>")
 }
 
 func framed(kind frame.Kind, payload ...byte) []byte {

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -113,38 +112,6 @@ func TestPushdownGroupsRoundTrip(t *testing.T) {
 	}
 }
 
-// TestPushdownFromAnOlderNode has a node that does not support a function of the query. It sends the samples of that
-// part and computes the other parts.
-func TestPushdownFromAnOlderNode(t *testing.T) {
-	q := pushdownQuery(t)
-	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := []rawdata.Series{
-		{Series: series, Columns: []rawdata.Column{rawdata.NewRegularColumn(-10_000, 10_000_000, []float64{1, 2, 4})}},
-	}
-	r := newRemote(t)
-	r.EXPECT().Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Pushdown{})).Times(4).DoAndReturn(
-		func(_ context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
-			q, _ := op.(reads.Pushdown)
-			if q.Parts()[0].Aggregation == rangefunc.Sum {
-				return nil, fault.New(fault.Unsupported, "unknown_function", "new")
-			}
-			return rangefunc.Result{{}}, nil
-		})
-	r.EXPECT().
-		Read(gomock.Any(), pushdownRead, gomock.AssignableToTypeOf(reads.Samples{})).
-		Return(rawdata.Result{found}, nil)
-	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), pushdownRead, reads.Pushdown{Query: q})
-	if err != nil || len(got) != 3 || len(got[0].Groups) != 1 {
-		t.Fatalf("result %+v, error %v", got, err)
-	}
-	if values, ok := got[0].Groups[0].Values(rangefunc.Sum); !ok || !cmp.Equal(values, []float64{1, 3, 7}) {
-		t.Errorf("values %v, want 1, 3 and 7", values)
-	}
-}
-
 // TestDeferredSeriesRoundTrip covers the fields that a streamed read adds to the request and the response.
 func TestDeferredSeriesRoundTrip(t *testing.T) {
 	series, err := metric.ParseSeriesKey(`cpu{rack="7"}`)
@@ -177,16 +144,5 @@ func TestDeferredSeriesRoundTrip(t *testing.T) {
 	)
 	if err != nil || len(got[0]) != 1 || got[0][0].Deferred != want {
 		t.Errorf("result %+v, %v, want one series deferred as %+v", got, err, want)
-	}
-}
-
-// TestArchivePushdownOnAnOlderNode has the response of release 5060d31, which ignores the days of the request.
-func TestArchivePushdownOnAnOlderNode(t *testing.T) {
-	r := newRemote(t)
-	days := reads.InDays(archive.View{URL: "/archive"})
-	r.EXPECT().Read(gomock.Any(), days, gomock.Any()).Return(nil, fault.Field("shards", "are 0", "1 to 256 shards"))
-	got, err := outbound.Read(t.Context(), r.peers(t).Client(r.id), days, reads.Pushdown{Query: pushdownQuery(t)})
-	if err != nil || len(got) != 3 || !got[2].Rejected {
-		t.Errorf("result %+v, %v, want all parts rejected", got, err)
 	}
 }

@@ -22,7 +22,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // TestEveryFieldRoundTrips sends each call of worker.proto to a Server whose node is a Client, so that both request and
@@ -32,6 +31,7 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 	wasSet := map[protoreflect.FullName]bool{
 		"raftmetrics.worker.v1.SweepTable.too_large":   true, // is decoded as an error
 		"raftmetrics.worker.v1.Hold.ends_with_samples": true, // likewise
+		"raftmetrics.worker.v1.Query.frame":            true, // likewise
 		"raftmetrics.worker.v1.Details.sums":           true, // is for further measures, of which there is none
 	}
 	methods := file.Services().Get(0).Methods()
@@ -88,7 +88,7 @@ func relay(t *testing.T, method protoreflect.MethodDescriptor, sent exchange) ex
 	sender := senderOfExamples(t)
 	client := NewClient(sender.ID(), func(context.Context, link.Purpose) (net.Conn, error) {
 		return net.Dial("tcp", far.Listener.Addr().String())
-	}, cluster.Claims.Level())
+	})
 	defer client.Close()
 
 	ctx := context.WithValue(t.Context(), peerKey{}, link.Peer{Node: sender})

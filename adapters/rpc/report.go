@@ -40,7 +40,7 @@ func encodeReport(r outbound.NodeReport) *workerpb.ReportRequest {
 		Node: r.Node.String(), Incarnation: uint64(r.Incarnation), Address: r.Address, Epoch: r.Epoch,
 		Shards: encodeStatus(r.Shards), Clock: int64(r.Clock), DiskFree: r.DiskFree,
 		Role: r.Role.String(), Version: r.Version, FormatLevel: uint32(r.FormatLevel),
-		SamplesAgree: r.Witness.Agree, SamplesDiffer: r.Witness.Differ, Confirmed: int64(r.Confirmed), Setup: r.Setup,
+		SamplesAgree: r.Witness.Agree, SamplesDiffer: r.Witness.Differ, Confirmed: int64(r.Confirmed),
 		Upkeep: encodeUpkeep(r.Upkeep), MakesBackups: r.MakesBackups,
 	}
 	for _, moved := range r.Relocations {
@@ -80,7 +80,7 @@ func decodeReport(m *workerpb.ReportRequest) (outbound.NodeReport, error) {
 		Shards: decodeStatus(m.GetShards()), Clock: clock, DiskFree: m.DiskFree,
 		Role: role, Version: m.GetVersion(), FormatLevel: cluster.FormatLevel(m.GetFormatLevel()),
 		Witness: outbound.Witness{Agree: m.GetSamplesAgree(), Differ: m.GetSamplesDiffer()}, Confirmed: confirmed,
-		Setup: m.GetSetup(), Upkeep: decodeUpkeep(m.GetUpkeep()), MakesBackups: m.GetMakesBackups(),
+		Upkeep: decodeUpkeep(m.GetUpkeep()), MakesBackups: m.GetMakesBackups(),
 	}
 	for _, moved := range m.GetRelocations() {
 		id, err := cluster.NewNodeID(moved.GetNode())
@@ -141,8 +141,8 @@ func encodeHeard(reports []outbound.HeardReport) *workerpb.ReportsResponse {
 		m.Reports[i] = &workerpb.HeardReport{
 			Node: r.Node.String(), AgeNanos: int64(r.Age), Reported: r.Shards != nil, Shards: encodeStatus(r.Shards),
 			DiskFree: r.DiskFree, Version: r.Version, FormatLevel: uint32(r.FormatLevel),
-			ClockOffsetNanos: (*int64)(r.ClockOffset), Setup: r.Setup,
-			Upkeep: encodeUpkeep(r.Upkeep), MakesBackups: r.MakesBackups,
+			ClockOffsetNanos: (*int64)(r.ClockOffset),
+			Upkeep:           encodeUpkeep(r.Upkeep), MakesBackups: r.MakesBackups,
 		}
 	}
 	return m
@@ -158,7 +158,7 @@ func decodeHeard(m *workerpb.ReportsResponse) ([]outbound.HeardReport, error) {
 		reports[i] = outbound.HeardReport{
 			Node: id, Age: time.Duration(r.GetAgeNanos()), DiskFree: r.DiskFree,
 			ClockOffset: (*time.Duration)(r.ClockOffsetNanos), //nolint:protogetter // nil where it is not known
-			Version:     r.GetVersion(), FormatLevel: cluster.FormatLevel(r.GetFormatLevel()), Setup: r.GetSetup(),
+			Version:     r.GetVersion(), FormatLevel: cluster.FormatLevel(r.GetFormatLevel()),
 			Upkeep: decodeUpkeep(r.GetUpkeep()), MakesBackups: r.GetMakesBackups(),
 		}
 		if r.GetReported() {

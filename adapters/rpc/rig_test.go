@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,8 +74,7 @@ func newRing(tb testing.TB, id string) *link.Keyring {
 type remote struct {
 	*outboundmock.MockNode
 
-	caller    *link.Keyring // of local, whose clients are all in one process
-	newClaims atomic.Bool   // as local believes
+	caller *link.Keyring // of local, whose clients are all in one process
 
 	// plain, when not nil, replaces the mock in benchmarks: a mock is slow.
 	plain   outbound.BatchProposer
@@ -150,7 +148,7 @@ func newStoppedPeer(t *testing.T) (c *rpc.Client, end func()) {
 		near, far = net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, far) }()
 		return near, nil
-	}, cluster.Claims.Level())
+	})
 	return c, func() {
 		c.Close()
 		_ = far.Close()
@@ -163,7 +161,7 @@ func (r *remote) peers(tb testing.TB) *rpc.Peers {
 	tb.Helper()
 	p := rpc.NewPeers(&link.Dialer{Keyring: r.caller}, func(id cluster.NodeID) (string, bool) {
 		return r.address, id == r.id
-	}, states.Dials(nil), states.Gate(cluster.Claims, r.newClaims.Load))
+	}, states.Dials(nil))
 	tb.Cleanup(p.Close)
 	return p
 }

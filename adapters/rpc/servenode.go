@@ -7,7 +7,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Report implements workerpb.WorkerHandler. A node may only report about itself.
@@ -75,11 +74,10 @@ func (s *Server) Flush(ctx context.Context, _ *workerpb.FlushRequest) (*workerpb
 
 // Digest implements workerpb.WorkerHandler. Like Flush, it has no default timeout.
 func (s *Server) Digest(ctx context.Context, req *workerpb.DigestRequest) (*workerpb.DigestResponse, error) {
-	kind := outbound.DigestOfSeries
-	if req.GetByDay() {
-		kind = outbound.DigestByDay
+	if !req.GetByDay() { // The caller would compare another kind of digest with this one.
+		return nil, encodeFault(errRetired("by_day", "is not set"))
 	}
-	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark(), kind)
+	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark())
 	if err != nil {
 		return nil, encodeFault(err)
 	}

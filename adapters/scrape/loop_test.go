@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -186,9 +185,5 @@ func TestChangedURLKeepsTheSlots(t *testing.T) {
 	now := time.Now()
 	if got, want := after.slotAt(now), before.slotAt(now); !got.Equal(want) {
 		t.Errorf("due at %v, want %v", got, want)
-	}
-	after.job.features = cluster.SlotsByLabels.Level() - 1
-	if got, want := after.slotAt(now), slotAt(after.hash, time.Hour, now); !got.Equal(want) {
-		t.Errorf("beside earlier releases due at %v, want %v", got, want)
 	}
 }

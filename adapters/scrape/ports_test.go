@@ -6,16 +6,14 @@ import (
 
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 // testCluster implements scrape.Cluster. Its zero value has several nodes, and all features.
-type testCluster struct{ alone, noSlots bool }
+type testCluster struct{ alone bool }
 
-func (c testCluster) IsAlone() bool                  { return c.alone }
-func (c testCluster) Enabled(f cluster.Feature) bool { return f != cluster.Slots || !c.noSlots }
+func (c testCluster) IsAlone() bool { return c.alone }
 
 // fixedClock is a cluster clock that stands still.
 type fixedClock struct {

@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
@@ -47,7 +46,7 @@ func someTarget(t *testing.T, setting, address string) *activeTarget {
 	}
 	all := map[string]*activeTarget{}
 	group := &targetgroup.Group{Targets: []model.LabelSet{{model.AddressLabel: model.LabelValue(address)}}}
-	j := &job{config: c.ScrapeConfigs[0], features: cluster.SlotsByLabels.Level()}
+	j := &job{config: c.ScrapeConfigs[0]}
 	if err := findTargets(j, []*targetgroup.Group{group}, all, &target.Report{}); err != nil {
 		t.Fatal(err)
 	}

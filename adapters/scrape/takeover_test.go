@@ -61,9 +61,9 @@ func TestTakeover(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 12, 24, 12, 0, 0, 500e6, time.UTC) // no target is due then
 	for name, c := range map[string]struct {
-		last                    time.Time // zero: the target is new
-		unknown, alone, noSlots bool
-		scrapes                 bool
+		last           time.Time // zero: the target is new
+		unknown, alone bool
+		scrapes        bool
 	}{
 		"a new target waits":         {},
 		"the slot is scraped":        {last: now},
@@ -72,7 +72,6 @@ func TestTakeover(t *testing.T) {
 		"the slot before is scraped": {last: now.Add(-61 * time.Minute), scrapes: true},
 		"nobody knows":               {unknown: true, scrapes: true},
 		"it may be stored in part":   {last: now, alone: true, scrapes: true},
-		"old nodes are still there":  {last: now.Add(-time.Hour), noSlots: true, scrapes: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -98,7 +97,7 @@ func TestTakeover(t *testing.T) {
 				Ownership: states.SoleOwner{}, Nodes: states.NoNodes{},
 				Setup: source, Logger: slog.New(slog.DiscardHandler),
 				ReserveBody: func(func()) (scrape.BodyReservation, bool) { return unlimitedMemory{}, true },
-				Clock:       fixedClock{now: now}, Cluster: testCluster{alone: c.alone, noSlots: c.noSlots},
+				Clock:       fixedClock{now: now}, Cluster: testCluster{alone: c.alone},
 				Storage: appenders(func(ctx context.Context, slot target.Slot) storage.AppenderV2 {
 					slots <- slot
 					return to.AppenderV2(ctx)
@@ -114,8 +113,7 @@ func TestTakeover(t *testing.T) {
 			}
 			close(slots)
 			for slot := range slots {
-				if slot.IsZero() != c.noSlots ||
-					!c.noSlots && (!slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro()) {
+				if !slot.IsValid() || !slot.Succeeded || int64(slot.At) != now.UnixMicro() {
 					t.Errorf("a scrape at %d has the slot %+v", now.UnixMicro(), slot)
 				}
 			}

@@ -35,7 +35,7 @@ func BenchmarkApply(b *testing.B) {
 			if err := m.Restore(b.Context(), 0, outbound.AppliedState{}); err != nil {
 				b.Fatal(err)
 			}
-			register := []inbound.Entry{{Index: 1, Commands: [][]byte{command.EncodeRegister()}}}
+			register := []inbound.Entry{{Index: 1, Commands: [][]byte{command.EncodeRegister(0)}}}
 			if _, err := m.Apply(b.Context(), 0, register); err != nil {
 				b.Fatal(err)
 			}
@@ -104,7 +104,7 @@ func BenchmarkKeys(b *testing.B) {
 	if err := m.Restore(b.Context(), 0, outbound.AppliedState{}); err != nil {
 		b.Fatal(err)
 	}
-	entry := inbound.Entry{Index: 1, Commands: [][]byte{command.EncodeRegister()}}
+	entry := inbound.Entry{Index: 1, Commands: [][]byte{command.EncodeRegister(0)}}
 	before := heapBytes()
 	sequence, keys := uint64(0), 0
 	next := func() command.Header { sequence++; return at(1, sequence, sequence) }

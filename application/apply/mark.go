@@ -86,12 +86,7 @@ func (m *marks) take(number uint64) (found mark, ok bool, changed <-chan struct{
 }
 
 // DigestAt is that of outbound.Node.
-func (s *StateMachine) DigestAt(
-	ctx context.Context,
-	id shard.ID,
-	number uint64,
-	kind outbound.DigestKind,
-) (outbound.ReplicaDigest, error) {
+func (s *StateMachine) DigestAt(ctx context.Context, id shard.ID, number uint64) (outbound.ReplicaDigest, error) {
 	m, err := s.machine(id)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fault.Wrap(err, fault.Unavailable, "no_replica",
@@ -100,7 +95,7 @@ func (s *StateMachine) DigestAt(
 	for {
 		found, ok, changed := m.marks.take(number)
 		if ok {
-			return s.digest(ctx, id, found, kind)
+			return s.digest(ctx, id, found)
 		}
 		select {
 		case <-changed:
@@ -122,12 +117,7 @@ func (s *StateMachine) endMarksLocked(id shard.ID) {
 var errMarkUnknown = fault.New(fault.Unavailable, "mark_unknown",
 	"the replica has not applied the mark yet, or has dropped it")
 
-func (s *StateMachine) digest(
-	ctx context.Context,
-	id shard.ID,
-	m mark,
-	kind outbound.DigestKind,
-) (outbound.ReplicaDigest, error) {
+func (s *StateMachine) digest(ctx context.Context, id shard.ID, m mark) (outbound.ReplicaDigest, error) {
 	switch {
 	case m.err != nil:
 		return outbound.ReplicaDigest{}, fmt.Errorf("pin the content of shard %v: %w", id, m.err)
@@ -140,7 +130,7 @@ func (s *StateMachine) digest(
 	case <-ctx.Done():
 		return outbound.ReplicaDigest{}, fmt.Errorf("wait for other digests: %w", context.Cause(ctx))
 	}
-	content, err := m.digest(ctx, kind)
+	content, err := m.digest(ctx)
 	if err != nil {
 		return outbound.ReplicaDigest{}, fmt.Errorf("compute the digest of shard %v: %w", id, err)
 	}

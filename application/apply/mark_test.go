@@ -24,12 +24,8 @@ func (r *rig) PinContent(shard.ID) (outbound.PinnedContent, error) {
 	}
 	pinned := strings.Join(r.samples, ",")
 	days := len(r.samples) * outbound.DigestDaysMax
-	return func(_ context.Context, kind outbound.DigestKind) (outbound.ContentDigest, error) {
-		digest := outbound.ContentDigest{Sum: []byte(pinned)}
-		if kind == outbound.DigestByDay {
-			digest.Days = make([]outbound.DayDigest, days)
-		}
-		return digest, nil
+	return func(context.Context) (outbound.ContentDigest, error) {
+		return outbound.ContentDigest{Sum: []byte(pinned), Days: make([]outbound.DayDigest, days)}, nil
 	}, nil
 }
 
@@ -42,7 +38,7 @@ func (r *rig) openPinned() {
 
 func (r *rig) wantDigest(mark, index uint64, digest string) {
 	r.t.Helper()
-	got, err := r.machine.DigestAt(context.Background(), 0, mark, outbound.DigestOfSeries)
+	got, err := r.machine.DigestAt(context.Background(), 0, mark)
 	if err != nil || got.Index != index || string(got.Digest) != digest {
 		r.t.Fatalf("digest %q at %d, %v; want %q at %d", got.Digest, got.Index, err, digest, index)
 	}
@@ -50,7 +46,7 @@ func (r *rig) wantDigest(mark, index uint64, digest string) {
 
 func (r *rig) wantMarkUnknown(ctx context.Context, mark uint64) {
 	r.t.Helper()
-	if got, err := r.machine.DigestAt(ctx, 0, mark, outbound.DigestOfSeries); fault.From(err) == nil ||
+	if got, err := r.machine.DigestAt(ctx, 0, mark); fault.From(err) == nil ||
 		fault.From(err).Code() != "mark_unknown" {
 		r.t.Fatalf("digest %q, %v; want mark_unknown", got.Digest, err)
 	}
@@ -80,7 +76,7 @@ func TestDaysOfADigestAreBounded(t *testing.T) {
 	r.apply(write(at(s, 1, 1), none, 1, "a"), command.EncodeMark(1), write(at(s, 2, 1), none, 2, "b"),
 		command.EncodeMark(2))
 	for mark, want := range map[uint64]int{1: outbound.DigestDaysMax, 2: 0} {
-		got, err := r.machine.DigestAt(t.Context(), 0, mark, outbound.DigestByDay)
+		got, err := r.machine.DigestAt(t.Context(), 0, mark)
 		if err != nil || len(got.Days) != want || got.DaysOmitted != (want == 0) {
 			t.Errorf("mark %d: %d days, omitted=%v, %v, want %d", mark, len(got.Days), got.DaysOmitted, err, want)
 		}
@@ -118,7 +114,7 @@ func TestEarlyDigestRequestWaitsForTheMark(t *testing.T) {
 		r.openPinned()
 		got := make(chan error, 1)
 		go func() {
-			d, err := r.machine.DigestAt(t.Context(), 0, 9, outbound.DigestOfSeries)
+			d, err := r.machine.DigestAt(t.Context(), 0, 9)
 			if err == nil && d.Index != 2 {
 				err = fmt.Errorf("digest at %d, want 2", d.Index)
 			}
@@ -142,16 +138,14 @@ func TestNoDigest(t *testing.T) {
 	if _, err := r.machine.DigestAt(
 		t.Context(),
 		5,
-		1,
-		outbound.DigestOfSeries,
-	); fault.From(err).
+		1); fault.From(err).
 		Code() !=
 		"no_replica" {
 		t.Errorf("a shard that is not here: %v", err)
 	}
 	r.broken = errors.New("disk on fire")
 	r.apply(command.EncodeMark(1))
-	if _, err := r.machine.DigestAt(t.Context(), 0, 1, outbound.DigestOfSeries); !errors.Is(err, r.broken) {
+	if _, err := r.machine.DigestAt(t.Context(), 0, 1); !errors.Is(err, r.broken) {
 		t.Errorf("err=%v, want %v", err, r.broken)
 	}
 	if raw, err := r.machine.Apply(t.Context(), 0, []inbound.Entry{

@@ -20,7 +20,7 @@ func TestSnapshotEndsTheWaitForAMark(t *testing.T) {
 		restore()
 		ended := make(chan error, 1)
 		go func() {
-			_, err := machine.DigestAt(t.Context(), 0, 7, outbound.DigestOfSeries)
+			_, err := machine.DigestAt(t.Context(), 0, 7)
 			ended <- err
 		}()
 		synctest.Wait()

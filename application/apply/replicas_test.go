@@ -20,7 +20,7 @@ import (
 // markedLog returns a log of writes with a mark in every tenth entry, somewhere among its commands; the
 // marks are numbered from 1.
 func markedLog(r *rand.Rand, length int) (log []inbound.Entry, marks uint64) {
-	log = append(log, inbound.Entry{Index: 1, Term: 1, Commands: [][]byte{command.EncodeRegister()}})
+	log = append(log, inbound.Entry{Index: 1, Term: 1, Commands: [][]byte{command.EncodeRegister(0)}})
 	sequence := uint64(0)
 	for len(log) < length {
 		e := inbound.Entry{Index: uint64(len(log) + 1), Term: 1}
@@ -98,7 +98,7 @@ func applyMarked(
 	done := make(chan error, 1)
 	var digests []outbound.ReplicaDigest
 	requestDigest := func() {
-		d, err := machine.DigestAt(ctx, shard.ID(0), uint64(len(digests)+1), outbound.DigestOfSeries)
+		d, err := machine.DigestAt(ctx, shard.ID(0), uint64(len(digests)+1))
 		digests = append(digests, d)
 		done <- err
 	}

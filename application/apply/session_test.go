@@ -14,7 +14,7 @@ import (
 
 func TestSessionsOfOneEntryDiffer(t *testing.T) {
 	r := newRig(t, apply.Limits{})
-	got := r.apply(command.EncodeRegister(), command.EncodeRegister())
+	got := r.apply(command.EncodeRegister(0), command.EncodeRegister(0))
 	if got[0].Session == got[1].Session || got[0].Session == 0 {
 		t.Fatalf("sessions %+v", got)
 	}
@@ -22,8 +22,8 @@ func TestSessionsOfOneEntryDiffer(t *testing.T) {
 
 func TestRegistrationSkipsIDs(t *testing.T) {
 	r := newRig(t, apply.Limits{})
-	skipping := command.EncodeRegisterSkipping(1<<32 - 1)
-	got := r.apply(skipping, skipping, command.EncodeRegister())
+	skipping := command.EncodeRegister(1<<32 - 1)
+	got := r.apply(skipping, skipping, command.EncodeRegister(0))
 	if got[0].Session != 1<<32 || got[1].Session != 2<<32 || got[2].Session != 2<<32+1 {
 		t.Fatalf("sessions %+v", got)
 	}
@@ -107,10 +107,10 @@ func TestSessionsAreCapped(t *testing.T) {
 	first := r.register()
 	r.verdict(write(at(first, 1, 1), none, 1, "a"), command.Applied)
 	r.register()
-	r.verdict(command.EncodeRegister(), command.SessionsFull)
+	r.verdict(command.EncodeRegister(0), command.SessionsFull)
 	r.now = apply.SessionUnusedMaxDefault
 	r.register()
-	r.verdict(command.EncodeRegister(), command.SessionsFull)
+	r.verdict(command.EncodeRegister(0), command.SessionsFull)
 	r.verdict(write(at(first, 1, 1), none, 1, "a"), command.Duplicate) // nobody was driven out
 }
 

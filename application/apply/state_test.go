@@ -31,7 +31,7 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files again")
 func full(t fatalfer) *rig {
 	r := newRig(t, apply.Limits{})
 	r.now = time.Second
-	r.verdict(command.EncodeRegister(), command.Registered)
+	r.verdict(command.EncodeRegister(0), command.Registered)
 	r.register()
 	r.verdict(write(at(1, 1, 1), command.Identity{Home: 7, Number: 300}, 1, "a"), command.Applied)
 	r.verdict(write(at(2, 1, 1), command.Identity{Home: 2, Number: 9}, 1, "a"), command.Applied)
@@ -259,7 +259,7 @@ func drawCommand(t *rapid.T, sent [][]byte) []byte {
 	key := rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(t, "key")
 	switch rapid.IntRange(0, 5).Draw(t, "kind") {
 	case 0:
-		return command.EncodeRegister()
+		return command.EncodeRegister(0)
 	case 1:
 		return begin(h, key, byte(rapid.IntRange(1, 2).Draw(t, "digest")))
 	case 2:

@@ -91,8 +91,8 @@ func (w *world) remove(name string, first, end archive.Day, tags ...metric.Tag) 
 
 func (w *world) removeAwaiting(store deletion.Archive, d outbound.Deletion) (inbound.DeleteReply, error) {
 	deletions := deletion.New(deletion.Config{
-		Shards: w, Features: w.cluster, Cluster: w, Archive: store,
-		Queries: query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil), w.cluster),
+		Shards: w, Cluster: w, Archive: store,
+		Queries: query.New(w.cluster.Blueprint().Shards, w, query.NewResultMemory(1<<30, nil)),
 	})
 	reply, err := deletions.Delete(w.t.Context(),
 		inbound.SeriesDeletion{Selectors: []metric.Selector{{Metric: d.Metric, Matchers: d.Matchers}}, Range: d.Range})

@@ -251,18 +251,6 @@ func TestRemovedArchiveStaysRemoved(t *testing.T) {
 	}
 }
 
-func TestBelowTheFormatLevel(t *testing.T) {
-	w := newWorld(t, "first")
-	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.Archive.Level()-1))
-	w.archiver.Initial = archive.Settings{URL: url, After: day, KeepLocal: day}
-	w.admin.Initial = w.archiver.Initial
-	w.settle()
-	wantCode(t, errOf(w.admin.Set(t.Context(), inbound.ArchiveRequest{URL: url})), "upgrade_needed")
-	if got := w.admin.FindIgnored(); !strings.Contains(got, "/cluster/upgrade") || len(w.objects) > 0 {
-		t.Errorf("problem %q, objects %v", got, w.names(""))
-	}
-}
-
 func TestDeletionCounts(t *testing.T) {
 	w := archived(t)
 	f := func(name string, first, end archive.Day, want inbound.DeleteReply, tags ...metric.Tag) {

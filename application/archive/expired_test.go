@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -69,15 +68,6 @@ func TestCutoffsOfPartlyRewrittenDays(t *testing.T) {
 			w.settle()
 		})
 	}
-}
-
-func TestCutoffsWithAFirstDayNeedTheirLevel(t *testing.T) {
-	first := partlyRewritten(t)
-	first.publish()
-	w := first.successor()
-	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.Archive.Level()))
-	w.set(inbound.ArchiveRequest{URL: url})
-	wantCode(t, w.passes(), "upgrade_needed")
 }
 
 func TestAdoptionSeesExpiryInReopenedDays(t *testing.T) {

@@ -3,10 +3,10 @@ package archive
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -116,16 +116,19 @@ func TestMonthlyFilesAreReplaced(t *testing.T) {
 	}
 }
 
-func TestMonthlyFilesNeedTheirLevelAndIntactDays(t *testing.T) {
+func TestMonthlyFilesNeedIntactDays(t *testing.T) {
 	w := withHistory(t)
-	settings := w.state().Settings
-	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.MonthlyFiles.Level()-1))
-	must(0, w.cluster.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}}))
-	w.settle()
+	w.intercept = func(call string) error { // The days are archived, and no monthly file is.
+		if strings.Contains(call, archive.MonthsPrefix) {
+			return errInjected
+		}
+		return nil
+	}
+	_ = w.passes()
 	first := w.state().Versions[0]
 	object := w.objects[w.objectsOf(first.Day)[0]]
 	object[0]++
-	must(0, w.cluster.SetFormatLevel(cluster.MonthlyFiles.Level()))
+	w.intercept = nil
 	if err := w.passes(); err != nil || len(w.monthlyObjects()) > 0 || len(w.state().Damaged) != 1 {
 		t.Fatalf(
 			"got %v, %q and the damaged days %v, want only one of these",

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -40,7 +39,6 @@ func TestProbeBeforeAttaching(t *testing.T) {
 
 func TestConditionalWrites(t *testing.T) {
 	w := newWorld(t, "first")
-	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.StoreNotes.Level()-1))
 	w.record("a", (today - 40).Start())
 	w.fail("conditions")
 	wantCode(t, errOf(w.admin.Set(t.Context(), inbound.ArchiveRequest{URL: url})), errInjected.Code())
@@ -48,11 +46,6 @@ func TestConditionalWrites(t *testing.T) {
 	w.set(inbound.ArchiveRequest{URL: "/careless"})
 	w.settle()
 	w.wantDays(today-7, today-30)
-	if len(w.failures) != 1 || w.state().Unconditional != "" {
-		t.Errorf("below the format level: logged %v, state %+v", w.failures, w.state())
-	}
-	must(0, w.cluster.SetFormatLevel(cluster.StoreNotes.Level()))
-	w.settle()
 	if w.admin.FindUnconditional() == "" || archived(t).admin.FindUnconditional() != "" {
 		t.Error("want a warning only for the store that ignores conditions")
 	}

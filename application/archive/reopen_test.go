@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -133,12 +132,9 @@ func TestReaderLeavesWithAllDays(t *testing.T) {
 	w.settle()
 }
 
-func TestReopeningNeedsItsFormatLevel(t *testing.T) {
+func TestReopeningNeedsAnArchive(t *testing.T) {
 	w := newWorld(t, "first")
-	w.cluster = must(cluster.NewState(w.cluster.Blueprint(), w.cluster.Nodes(), cluster.Archive.Level()))
 	wantCode(t, w.reopen(today), "no_archive")
-	w.set(inbound.ArchiveRequest{URL: url})
-	wantCode(t, w.reopen(today), "upgrade_needed")
 }
 
 func TestReopeningAnOpenDayHoldsOnlyIfItIsDue(t *testing.T) {
@@ -184,7 +180,6 @@ func TestArchiverOvertakesReopening(t *testing.T) {
 
 func TestTooManyDeletionsInReopenedDays(t *testing.T) {
 	w := archived(t)
-	must(0, w.cluster.SetFormatLevel(cluster.MergeWrites.Level()))
 	must(0, w.reopen(today-7))
 	w.settle()
 	filler := archive.Deletion{Range: calendar.AllTime()}

@@ -13,7 +13,6 @@ func TestSizeLimitDropsOnlyArchivedDays(t *testing.T) {
 	w := archived(t)
 	before := w.state()
 	if err := errors.Join(
-		w.cluster.SetFormatLevel(cluster.RetentionSize.Level()),
 		w.cluster.SetRetention(metric.RetentionPolicy{Size: 1 << 30}),
 		w.cluster.Trim(cluster.Trim{
 			Epoch: w.cluster.Retention().Epoch, To: metric.Trimmed{Before: today.Start(), Archived: true},

@@ -18,7 +18,6 @@ import (
 type narrowShards struct {
 	*world
 	seriesMax int
-	unpaged   bool // as in release 5060d31
 	reads     int
 }
 
@@ -49,7 +48,7 @@ func (n *narrowShards) ListSeries(ctx context.Context, read consistency.Read, l 
 	}
 	var keys []string
 	for _, s := range n.local {
-		if l.Covers(s.name()) && (n.unpaged || s.Key > l.After()) {
+		if l.Covers(s.name()) && s.Key > l.After() {
 			keys = append(keys, s.Key)
 		}
 	}
@@ -57,7 +56,7 @@ func (n *narrowShards) ListSeries(ctx context.Context, read consistency.Read, l 
 }
 
 func TestDayOfAnySize(t *testing.T) {
-	for _, shards := range []*narrowShards{{seriesMax: 1}, {seriesMax: 7}, {seriesMax: 45, unpaged: true}} {
+	for _, shards := range []*narrowShards{{seriesMax: 1}, {seriesMax: 7}, {seriesMax: 45}} {
 		w := withHistory(t)
 		for i := range 60 {
 			at := (today - 8).Start() + metric.Timestamp(i)

@@ -96,7 +96,7 @@ func newWorld(t *testing.T, id string) *world {
 		bounds: [2]archive.Boundary{archive.Unbounded(), archive.Unbounded()}, changed: make(chan struct{}),
 		cluster: must(cluster.NewState(
 			cluster.Blueprint{ClusterID: id, Shards: must(shard.NewMap(2, 2)), ReplicationFactor: 1},
-			[]cluster.Node{node}, cluster.ArchiveEpochs.Level())),
+			[]cluster.Node{node}, cluster.LevelMin)),
 	}
 	w.archiver, w.admin = NewArchiver(w.config()), NewAdmin(w.config())
 	return w

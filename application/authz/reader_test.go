@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -24,7 +23,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 var anything = gomock.Any()
@@ -68,9 +66,9 @@ func (c catalog) Read(_ context.Context, _ reads.Target, op reads.Op) (reads.Res
 }
 
 // queriesOf returns the service that clients use.
-func queriesOf(next outbound.Reader, features outbound.Features) inbound.Queries {
-	return query.New(must(shard.NewMap(1, 1)), next, query.NewResultMemory(1<<30, nil), features).
-		Over(authz.NewReader(next, features))
+func queriesOf(next outbound.Reader) inbound.Queries {
+	return query.New(must(shard.NewMap(1, 1)), next, query.NewResultMemory(1<<30, nil)).
+		Over(authz.NewReader(next))
 }
 
 func part(t *testing.T, list ...metric.Matcher) metric.Part {
@@ -88,8 +86,7 @@ func TestListingsByName(t *testing.T) {
 	stored := outboundmock.NewMockReader(gomock.NewController(t))
 	stored.EXPECT().Read(anything, anything, anything).
 		DoAndReturn(catalog{`app_a{x="1"}`, `app_a{x="2"}`, `app_b`, `db{x="1"}`}.Read).Times(4)
-	upgraded := true
-	q := queriesOf(stored, states.Gate(cluster.ListedNames, func() bool { return upgraded }))
+	q := queriesOf(stored)
 	permitted := part(t, metric.Matcher{Key: metric.NameKey, Op: metric.MatchPattern, Values: []string{"app_.*"}})
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: permitted})
 	f := func(kind metric.ListingKind, limit int, truncated bool, want ...string) {
@@ -107,14 +104,6 @@ func TestListingsByName(t *testing.T) {
 	f(metric.ListMetrics, 1, true, "app_a")
 	f(metric.ListSeries, 9, false, `app_a{x="1"}`, `app_a{x="2"}`, "app_b")
 	f(metric.ListSeries, 2, true, `app_a{x="1"}`, `app_a{x="2"}`)
-	upgraded = false
-	all, err := metric.NewListing(metric.ListingSpec{Kind: metric.ListTagKeys})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := q.ListSeries(ctx, inbound.ListRequest{Listing: all}); fault.From(err).Code() != "format_level" {
-		t.Errorf("next to earlier versions: %v, want format_level", err)
-	}
 	ranking, err := metric.NewListing(metric.ListingSpec{Kind: metric.RankMetrics})
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +137,7 @@ func TestQueriesAreNarrowed(t *testing.T) {
 			expect(gomock.Cond(func(op reads.List) bool { return allowed(op.Matchers()) })).
 				Return([]string{"m"}, nil).MinTimes(1)
 
-			q := queriesOf(next, cluster.ListedNames.Level())
+			q := queriesOf(next)
 			ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: permitted})
 			m := own.Name()
 			selector := rawdata.Selector{Metric: m}
@@ -191,19 +180,18 @@ func TestMetricOfOthersAppearsNotToExist(t *testing.T) {
 		Times(2).
 		DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.Read)
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
-	_, err := queriesOf(next, cluster.ListedNames.Level()).Aggregate(ctx, req)
+	_, err := queriesOf(next).Aggregate(ctx, req)
 	if fault.KindOf(err) != fault.NotFound {
 		t.Errorf("Aggregate = %v, want NotFound", err)
 	}
 }
 
-// TestListingsByTagNeedNoUpgrade shows that only patterns on metric names wait for the format level.
-func TestListingsByTagNeedNoUpgrade(t *testing.T) {
+func TestListingsByTag(t *testing.T) {
 	next := outboundmock.NewMockReader(gomock.NewController(t))
 	next.EXPECT().Read(anything, anything, anything).DoAndReturn(catalog{`m{team="b"}`, `n{team="a"}`}.Read)
 	ctx := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t)})
 	req := inbound.ListRequest{Listing: must(metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics}))}
-	got, err := queriesOf(next, cluster.ListedNames.Level()-1).ListSeries(ctx, req)
+	got, err := queriesOf(next).ListSeries(ctx, req)
 	if err != nil || !slices.Equal(got.Items, []string{"n"}) {
 		t.Errorf("ListSeries = %v, %v, want n", got, err)
 	}

@@ -170,29 +170,6 @@ func TestOnlyASlowBackupBeginsBeforeItsFirstShard(t *testing.T) {
 	f(&nodes{takes: time.Hour}, true)
 }
 
-// TestABackupHasTheNewestForm upgrades the cluster while a backup is made: its data may have the new form.
-func TestABackupHasTheNewestForm(t *testing.T) {
-	for level := cluster.Chunks.Level() - 1; level <= cluster.Chunks.Level(); level++ {
-		state := states.New(t, "a")
-		m, to := newMaker(t, &nodes{}, func(c *backup.Config) {
-			c.View = meta.NewView(state)
-			write := c.Format.NewWriter
-			c.Format = format(func(w io.Writer) outbound.BackupWriter {
-				if err := state.SetFormatLevel(level); err != nil {
-					t.Error(err)
-				}
-				return write(w)
-			})
-		})
-		if err := m.WriteBackup(t.Context(), io.Discard); err != nil {
-			t.Fatal(err)
-		}
-		if got := to.finished.Chunks; got != level.Enabled(cluster.Chunks) {
-			t.Errorf("at level %d chunks=%v", level, got)
-		}
-	}
-}
-
 func TestAnotherReplicaHelps(t *testing.T) {
 	down := fault.New(fault.Unavailable, "node_unreachable", "it is down")
 	n := &nodes{results: map[string]error{"a": down, "c": down}}

@@ -70,7 +70,7 @@ func newArchiving(t *testing.T) *archiving {
 	t.Helper()
 	a := &archiving{state: states.New(t, "a"), store: &objects{content: map[string][]byte{}}, guarded: time.Now()}
 	settings := archive.Settings{URL: "/archive", After: time.Hour, KeepLocal: time.Hour}
-	if err := errors.Join(a.state.SetFormatLevel(cluster.Archive.Level()),
+	if err := errors.Join(a.state.SetFormatLevel(cluster.LevelMin),
 		a.state.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}})); err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestBackupWithoutStateIsIncomplete(t *testing.T) {
 	a.fence = func() error { return down }
 	f(down)
 	a.state = states.New(t, "a") // Without an archive the meta group is not needed.
-	if err := a.state.SetFormatLevel(cluster.Archive.Level()); err != nil {
+	if err := a.state.SetFormatLevel(cluster.LevelMin); err != nil {
 		t.Fatal(err)
 	}
 	f(nil)
@@ -192,10 +192,6 @@ func TestBackupWithoutTheStore(t *testing.T) {
 		}
 	}
 	a.store.down = errors.New("down")
-	f("/cluster/upgrade", 0, true)
-	if err := a.state.SetFormatLevel(cluster.StoreNotes.Level()); err != nil {
-		t.Fatal(err)
-	}
 	f("the cluster writes it", 1, false)
 	a.store.down = nil
 	f("", 1, false)

@@ -39,7 +39,7 @@ func vectors() (names []string, data [][]byte) {
 	}
 	h := command.Header{Session: 300, Sequence: 1000, Lowest: 990}
 	var f command.Frame
-	add("register", command.EncodeRegister())
+	add("register", command.EncodeRegister(0))
 	f.EncodeWrite(command.Identity{}, columns())
 	add("write", f.Seal(h))
 	f.EncodeWrite(command.Identity{Home: 5, Number: 77}, outbound.Columns{
@@ -79,7 +79,7 @@ func vectors() (names []string, data [][]byte) {
 	add("claim also", command.EncodeClaim(command.Claim{
 		Key: key, Digest: command.Digest{1, 2, 3}, Also: command.KeyOfCaller("a", "order-1"),
 	}))
-	add("register skipping", command.EncodeRegisterSkipping(0x01234567))
+	add("register skipping", command.EncodeRegister(0x01234567))
 	add("remove empty", command.EncodeRemoveEmpty())
 	add("end", command.EncodeEnd(outbound.Ending{Before: 1_700_000_000_000_000, Limit: 20_000_000}))
 	c = grouped()

@@ -52,7 +52,7 @@ const (
 	// Retain moves cut-offs. It is idempotent, so it belongs to no session. Those of release 301cb36 have no epoch.
 	Retain Kind = 7
 	// RemoveEmpty removes the series without samples. Applying it again removes what is without samples then, so it
-	// belongs to no session. Nodes of release 03c388b send each other requests of kind 8, which are never in a log.
+	// belongs to no session. Kind 8 is unused.
 	RemoveEmpty Kind = 9
 	// End ends the series without recent samples, and does what RemoveEmpty does. It stands outside sessions too. Since
 	// format level 4.

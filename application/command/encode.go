@@ -44,12 +44,8 @@ func (f *Frame) begin(kind Kind) {
 	f.data = f.data[:headerBytesMax]
 }
 
-// EncodeRegister returns a command that opens a session.
-func EncodeRegister() []byte { return outside(Register) }
-
-// EncodeRegisterSkipping returns a command that opens a session after it has left so many ids unused. It needs format
-// level 7.
-func EncodeRegisterSkipping(ids uint32) []byte {
+// EncodeRegister returns a command that opens a session after it has left so many ids unused.
+func EncodeRegister(ids uint32) []byte {
 	var f Frame
 	f.begin(Register)
 	return f.Seal(Header{Session: uint64(ids)})

@@ -63,7 +63,7 @@ func TestCompactLeavesTheRest(t *testing.T) {
 	f.EncodeDelete(deletion())
 	for what, data := range map[string][]byte{
 		"a deletion":     f.Seal(command.Header{Session: 1, Sequence: 1, Lowest: 1}),
-		"a registration": command.EncodeRegister(),
+		"a registration": command.EncodeRegister(0),
 		"nothing":        nil, "version 1": first, "half of its table": whole[:9],
 	} {
 		if got := c.Compact(data, everything); !bytes.Equal(got, data) {

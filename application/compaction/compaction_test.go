@@ -14,7 +14,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/apply"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/compaction"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -111,7 +110,7 @@ func newCompactingRig(t *testing.T, shards int, compactor outbound.ShardKeeper) 
 	r.mu.wants, r.mu.cuts, r.mu.durable = map[shard.ID]bool{}, map[shard.ID]uint64{}, map[shard.ID]uint64{}
 	r.machine = apply.New(apply.Options{
 		Writer: outboundmock.NewMockShardWriter(ctrl), Keeper: cutter{rig: r},
-		Reader: outboundmock.NewMockShardReader(ctrl), Features: meta.FormatLevel(), Timer: r,
+		Reader: outboundmock.NewMockShardReader(ctrl), Timer: r,
 	})
 	for id := range shard.ID(shards) {
 		if err := r.machine.Restore(context.Background(), id, outbound.AppliedState{}); err != nil {

@@ -2,7 +2,6 @@ package dashboards_test
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
+func TestImportedDashboardsAreMarked(t *testing.T) {
 	plain := []inbound.Chart{{Queries: "metric=up"}}
 	for name, d := range map[string]inbound.Dashboard{
 		"marked":   {Imported: true, Charts: plain},
@@ -24,23 +23,16 @@ func TestImportedDashboardsAreHiddenFromOlderReleases(t *testing.T) {
 		"variable": {Charts: plain, Variables: []inbound.Variable{{Name: "v", Kind: "list", Values: []string{"a"}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, document := serviceWith(t, d)
+			s, _ := serviceWith(t, d)
 			d.Revision = 1
 			d.Imported = true
 			if got, err := s.Dashboard(t.Context(), ""); err != nil || !cmp.Equal(got, d) {
 				t.Errorf("Dashboard = %+v, %v, want %+v", got, err, d)
 			}
 
-			var released struct{ Charts []struct{ Questions string } }
-			if err := json.Unmarshal(document.Content, &released); err != nil {
-				t.Fatal(err)
-			}
-			if !cmp.Equal(released.Charts, make([]struct{ Questions string }, 2)) {
-				t.Errorf("an older release reads %+v, want two charts that it cannot save", released)
-			}
 			_, err := s.SetDashboard(t.Context(), inbound.Dashboard{Revision: 1, Variables: []inbound.Variable{}})
 			if fault.KindOf(err) != fault.Invalid {
-				t.Errorf("the edit of an older console: %v, want it rejected", err)
+				t.Errorf("an edit without the mark: %v, want it rejected", err)
 			}
 		})
 	}
@@ -67,5 +59,23 @@ func TestManyQueriesMakeNoImportedDashboard(t *testing.T) {
 			t.Fatalf("SetDashboard = %+v, %v, want an ordinary dashboard", got, err)
 		}
 		d.Revision = got.Revision
+	}
+}
+
+// TestHiddenContentIsRead has the forms in which releases up to 695281ac stored newer settings behind placeholders.
+func TestHiddenContentIsRead(t *testing.T) {
+	const content = `{"charts":[{"title":"t","questions":"metric=up"}]}`
+	hidden := func(key, inner string) string { return `{"charts":[{"title":"newer"}],"` + key + `":` + inner + "}" }
+	for _, version := range []string{"version2", "version3", "version4"} {
+		for inner, isImported := range map[string]bool{content: false, hidden("imported", content): true} {
+			s, document := serviceWith(t, inbound.Dashboard{})
+			document.Content = []byte(hidden(version, inner))
+			want := inbound.Dashboard{
+				Revision: 1, Imported: isImported, Charts: []inbound.Chart{{Title: "t", Queries: "metric=up"}},
+			}
+			if got, err := s.Dashboard(t.Context(), ""); err != nil || !cmp.Equal(got, want) {
+				t.Errorf("%s: %+v, %v, want %+v", document.Content, got, err, want)
+			}
+		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// usesImportedFields reports whether a dashboard has fields that older releases would drop.
+// usesImportedFields reports whether a dashboard has fields that only imported ones may have.
 func usesImportedFields(d inbound.Dashboard) bool {
 	hasMore := func(c inbound.Chart) bool {
 		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || importedParameter.MatchString(c.Queries)

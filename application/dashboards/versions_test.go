@@ -2,7 +2,6 @@ package dashboards_test
 
 import (
 	"context"
-	"encoding/json"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -33,7 +32,7 @@ func serviceWith(t *testing.T, d inbound.Dashboard) (inbound.Dashboards, *outbou
 	return s, document
 }
 
-func TestNewerSettingsAreHiddenFromOlderReleases(t *testing.T) {
+func TestNewerSettingsHaveAVersion(t *testing.T) {
 	plain := []inbound.Chart{{Queries: "metric=up"}}
 	for name, d := range map[string]inbound.Dashboard{
 		"chart":    {Charts: []inbound.Chart{{Queries: "metric=up&figures=max"}}},
@@ -41,21 +40,11 @@ func TestNewerSettingsAreHiddenFromOlderReleases(t *testing.T) {
 		"variable": {Imported: true, Charts: plain, Variables: []inbound.Variable{{Name: "v", Kind: "series"}}},
 		"omitted":  {Imported: true, Charts: plain, Omitted: []inbound.OmittedPanel{{Panel: "Log", Reason: "logs"}}},
 	} {
-		s, document := serviceWith(t, d)
+		s, _ := serviceWith(t, d)
 		d.Revision = 1
 		d.Version = 2
 		if got, err := s.Dashboard(t.Context(), ""); err != nil || !cmp.Equal(got, d) {
 			t.Errorf("%s: Dashboard = %+v, %v, want %+v", name, got, err, d)
-		}
-		var released struct {
-			Charts   []struct{ Questions string }
-			Imported any
-		}
-		if err := json.Unmarshal(document.Content, &released); err != nil {
-			t.Fatal(err)
-		}
-		if released.Imported != nil || !cmp.Equal(released.Charts, make([]struct{ Questions string }, 2)) {
-			t.Errorf("%s: an older release reads %+v, want two charts that it cannot save", name, released)
 		}
 	}
 
@@ -64,28 +53,17 @@ func TestNewerSettingsAreHiddenFromOlderReleases(t *testing.T) {
 		inbound.Dashboard{Version: 2, Charts: []inbound.Chart{{Queries: "metric=up&filter=bar%3D1"}}},
 	)
 	if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Version != 0 {
-		t.Errorf("Dashboard = %+v, %v, want one that older releases can open", got, err)
+		t.Errorf("Dashboard = %+v, %v, want no version", got, err)
 	}
 }
 
-func TestOlderReleasesDropNoComparison(t *testing.T) {
+func TestOlderClientsDropNoComparison(t *testing.T) {
 	const plain = "metric=a&figures=max"
 	charts := []inbound.Chart{{Queries: plain + "&compare=1w"}}
-	s, document := serviceWith(t, inbound.Dashboard{Charts: charts})
+	s, _ := serviceWith(t, inbound.Dashboard{Charts: charts})
 	if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Version != 3 || !cmp.Equal(got.Charts, charts) {
 		t.Errorf("Dashboard = %+v, %v, want version 3 with %v", got, err, charts)
 	}
-	var released struct {
-		Charts   []struct{ Questions string }
-		Version2 any
-	}
-	if err := json.Unmarshal(document.Content, &released); err != nil {
-		t.Fatal(err)
-	}
-	if released.Version2 != nil || !cmp.Equal(released.Charts, make([]struct{ Questions string }, 2)) {
-		t.Errorf("an older release reads %+v, want two charts that it cannot save", released)
-	}
-
 	edit := inbound.Dashboard{Revision: 1, Version: 2, Charts: []inbound.Chart{{Queries: plain}}}
 	if _, err := s.SetDashboard(t.Context(), edit); fault.KindOf(err) != fault.Invalid {
 		t.Errorf("an edit by an older console: %v, want it rejected", err)
@@ -96,20 +74,13 @@ func TestOlderReleasesDropNoComparison(t *testing.T) {
 	}
 }
 
-func TestThePeriodBeforeIsHiddenFromReleasesThatWouldNotDrawIt(t *testing.T) {
+func TestThePeriodBeforeHasItsOwnVersion(t *testing.T) {
 	for compare, version := range map[string]int{"period": 4, "1w": 3} {
 		charts := []inbound.Chart{{Queries: "metric=a&from=now%2FM&compare=" + compare}}
-		s, document := serviceWith(t, inbound.Dashboard{Charts: charts})
+		s, _ := serviceWith(t, inbound.Dashboard{Charts: charts})
 		got, err := s.Dashboard(t.Context(), "")
 		if err != nil || got.Version != version || !cmp.Equal(got.Charts, charts) {
 			t.Errorf("Dashboard = %+v, %v, want version %d with %v", got, err, version, charts)
-		}
-		var released struct{ Version3 any }
-		if err := json.Unmarshal(document.Content, &released); err != nil {
-			t.Fatal(err)
-		}
-		if opens := released.Version3 != nil; opens != (version == 3) {
-			t.Errorf("with compare=%s, a release of version 3 reads %+v", compare, released)
 		}
 	}
 }

@@ -100,22 +100,16 @@ func TestAdviceReplacesTheListOfUnreachableNodes(t *testing.T) {
 func TestSeriesLimitNamesTheFullestShard(t *testing.T) {
 	ctrl := gomock.NewController(t)
 	replicas, storage := outboundmock.NewMockReplication(ctrl), outboundmock.NewMockShardWriter(ctrl)
-	replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0}, {Shard: 1}, {Shard: 2}}).Times(2)
-	storage.EXPECT().LargestMetric(gomock.Any()).Times(6)
+	replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0}, {Shard: 1}, {Shard: 2}})
+	storage.EXPECT().LargestMetric(gomock.Any()).Times(3)
 	for id, stored := range []int{85, 95, 10} {
-		storage.EXPECT().CountSeries(shard.ID(id)).Return(outbound.SeriesCount{Stored: stored}).Times(2)
+		storage.EXPECT().CountSeries(shard.ID(id)).Return(outbound.SeriesCount{Stored: stored})
 	}
 	state := states.New(t, "a")
 	find := finder(&health.Member{
 		Replicas: replicas, Storage: mockedStorage{storage}, SeriesPerShard: 100, SeriesPerMetric: 100,
 		View: meta.NewView(state),
 	})
-	if got := find("series_limit"); !strings.Contains(got, "POST /cluster/upgrade") {
-		t.Errorf("%q, want a hint at the format level", got)
-	}
-	if err := state.SetFormatLevel(cluster.EndedSeries.Level()); err != nil {
-		t.Fatal(err)
-	}
 	if got, want := find("series_limit"), health.SeriesOfShard(1, 95, 100); got != want || got == "" {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -22,7 +22,7 @@ func TestCrowdedTimestampFollowsEveryChange(t *testing.T) {
 	t.Parallel()
 	const events = 700
 	seed := testseed.Get(t)
-	r, random := newShardRig(t, 6), rand.New(rand.NewPCG(seed, 0))
+	r, random := newShardRig(t), rand.New(rand.NewPCG(seed, 0))
 	stored, plain := map[int]int{}, []string{}
 	word := func(id, value int) string { return fmt.Sprintf("a,1,%d,e%d", value, id) }
 	fill := func() {

@@ -13,7 +13,7 @@ import (
 )
 
 // Load stores samples that return from the archive in a shard whose boundary is at, and raises its Load by one. It is
-// idempotent, and needs cluster.ArchiveEpochs.
+// idempotent.
 //
 // The series were accepted once, so a limit does not reject them, but ends those that have only closed days.
 func (r *Recorder) Load(ctx context.Context, id shard.ID, at archive.Boundary, columns outbound.Columns) error {

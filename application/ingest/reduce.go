@@ -13,8 +13,7 @@ import (
 // once more, it proposes the rest. It also proposes again if a series was removed after the command had named it by its
 // number. In both cases the driver encodes another command, see the effect Encode.
 
-// reductionsMax bounds how often a command is re-encoded. Each time needs others to add or remove series meanwhile, or
-// a replica of an earlier version, which does not name what it rejects.
+// reductionsMax bounds how often a command is re-encoded. Each time needs others to add or remove series meanwhile.
 const reductionsMax = 8
 
 // reduction says how a task's command differs from what Prepare encoded.

@@ -68,7 +68,7 @@ func (t *Task) reset(w *Write, id shard.ID, samples int) {
 }
 
 // hasLostSession reports whether a verdict shows that the task's session has expired, or that another gateway uses its
-// sequences. Below cluster.RandomSessions, a quorum that was reverted gives out forgotten session ids again.
+// sequences.
 func (t *Task) hasLostSession(v command.Verdict) bool {
 	switch v {
 	case command.SessionUnknown, command.SequenceResolved:

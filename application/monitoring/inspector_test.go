@@ -1,7 +1,6 @@
 package monitoring_test
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -23,7 +22,6 @@ type known struct {
 	groups []rule.GroupStatus
 	stalls []rule.Stall
 	live   []ownership.Report
-	heard  []outbound.HeardReport
 }
 
 func (k known) Local() []rule.GroupStatus { return k.groups }
@@ -31,14 +29,13 @@ func (k known) Stalled() []rule.Stall     { return k.stalls }
 func (k known) View() *ownership.View {
 	return ownership.NewView(ownership.Reports{Live: k.live})
 }
-func (k known) Reports(context.Context) ([]outbound.HeardReport, error) { return k.heard, nil }
 
 // inspect returns the inspector of node a, whose only source of failures is the scraper.
 func inspect(t *testing.T, k known) (*monitoring.Inspector, *outboundmock.MockScraperMockRecorder) {
 	t.Helper()
 	scraper := outboundmock.NewMockScraper(gomock.NewController(t))
 	return &monitoring.Inspector{
-		Self: states.ID(t, "a"), Evaluator: k, Owners: k, Leader: k, Scraper: scraper,
+		Self: states.ID(t, "a"), Evaluator: k, Owners: k, Scraper: scraper,
 		Sources: []outbound.FailureSource{scraper},
 	}, scraper.EXPECT()
 }
@@ -53,13 +50,12 @@ func report(t *testing.T, node, option, digest string) ownership.Report {
 func TestClusterFailuresHaveTheCurrentOnesOfThisNode(t *testing.T) {
 	i, scraper := inspect(t, known{live: []ownership.Report{
 		report(t, "a", monitoring.OptionPrometheus, "1"), report(t, "b", monitoring.OptionPrometheus, ""),
-		{Node: states.ID(t, "old"), Legacy: true},
 	}})
 	scraper.Failures().Return(slices.Repeat([]target.Failure{{Part: target.PartJob}}, 100)).Times(2)
 	got := i.ClusterFailures()
 	if len(got) != 2 || len(got[0].Failures) != 32 || !got[0].Configured || len(got[1].Failures) != 0 ||
 		got[1].Configured {
-		t.Errorf("ClusterFailures = %+v, want 32 of a, none of b, and no entry for the old release", got)
+		t.Errorf("ClusterFailures = %+v, want 32 of a, and none of b", got)
 	}
 	if counts := i.FailuresByPart(); len(counts) != 4 || counts[target.PartJob] != 32 {
 		t.Errorf("FailuresByPart = %v, want all parts, and 32 of jobs", counts)
@@ -100,11 +96,6 @@ func TestDifferingSettings(t *testing.T) {
 	for _, option := range []string{monitoring.OptionWebhook, monitoring.OptionTemplate, monitoring.OptionHeartbeat} {
 		f(pair(option, "1", ""), false, true, 1)
 	}
-	k := pair(monitoring.OptionPrometheus, "1", "1")
-	k.live[1] = ownership.Report{Node: states.ID(t, "b"), Legacy: true}
-	f(k, false, false, 0)
-	k.heard = []outbound.HeardReport{{Node: states.ID(t, "b"), Version: "old", Setup: "2"}}
-	f(k, true, false, 0)
 }
 
 func TestGauges(t *testing.T) {

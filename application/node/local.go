@@ -117,13 +117,8 @@ func (l *Local) Claim(ctx context.Context, id shard.ID, claim []byte) ([]byte, e
 }
 
 // DigestAt implements outbound.Node.
-func (l *Local) DigestAt(
-	ctx context.Context,
-	id shard.ID,
-	mark uint64,
-	kind outbound.DigestKind,
-) (outbound.ReplicaDigest, error) {
-	return l.Machine.DigestAt(ctx, id, mark, kind)
+func (l *Local) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
+	return l.Machine.DigestAt(ctx, id, mark)
 }
 
 // TakeSnapshot implements outbound.Node.

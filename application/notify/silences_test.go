@@ -2,7 +2,6 @@ package notify_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/notify"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -65,7 +63,7 @@ func (o *one) Uint64() uint64 { o.n++; return o.n }
 func TestSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		documents := &shelf{changed: make(chan struct{})}
-		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &environment{}, &one{})
+		s := notify.NewSilences(documents, clock{time.Now()}, &environment{}, &one{})
 		disk, other := map[string]string{"alertname": "DiskFull", "host": "a"}, map[string]string{"alertname": "Hot"}
 		now := time.Now().UTC()
 		first := silence.Silence{
@@ -128,7 +126,7 @@ func TestSilences(t *testing.T) {
 
 func TestWrongSilences(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, cluster.FormatLevel(4),
+		s := notify.NewSilences(&shelf{changed: make(chan struct{})},
 			clock{time.Now()}, &environment{}, &one{})
 		good := []silence.Matcher{{Name: "a", Value: "b"}}
 		for what, wrong := range map[string]silence.Silence{
@@ -160,12 +158,10 @@ func TestLongSilences(t *testing.T) {
 	long := silence.Silence{EndsAt: time.Now().Add(time.Hour), Matchers: []silence.Matcher{
 		{Name: "host", Value: strings.Repeat("a.lan|b.lan|c.lan|", 1000) + "d.lan", IsRegex: true},
 	}}
-	for level, want := range map[cluster.FormatLevel]error{4: cluster.ErrLongMatchers, 5: nil} {
-		s := notify.NewSilences(&shelf{changed: make(chan struct{})}, level, clock{time.Now()}, &environment{}, &one{})
-		_, err := s.SetSilence(t.Context(), long)
-		if muted := s.Mute(map[string]string{"host": "d.lan"}); !errors.Is(err, want) || muted != (want == nil) {
-			t.Errorf("level %d: %v, muted: %v, want %v", level, err, muted, want)
-		}
+	s := notify.NewSilences(&shelf{changed: make(chan struct{})}, clock{time.Now()}, &environment{}, &one{})
+	_, err := s.SetSilence(t.Context(), long)
+	if muted := s.Mute(map[string]string{"host": "d.lan"}); err != nil || !muted {
+		t.Errorf("%v, muted: %v", err, muted)
 	}
 }
 
@@ -174,7 +170,7 @@ func TestClockJumpDeletesNoSilence(t *testing.T) {
 		var times environment
 		times.trusted.Store(time.Now().UnixMicro())
 		documents := &shelf{changed: make(chan struct{})}
-		s := notify.NewSilences(documents, cluster.FormatLevel(4), clock{time.Now()}, &times, &one{})
+		s := notify.NewSilences(documents, clock{time.Now()}, &times, &one{})
 		for range 2 {
 			_, err := s.SetSilence(t.Context(), silence.Silence{
 				Matchers: []silence.Matcher{{Name: "alertname", Value: "Hot"}},

@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -59,7 +58,7 @@ func newPagedStore(tb testing.TB, memoryBytes int64) *pagedStore {
 	replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes().Return(nil)
 	pool := query.NewResultMemory(memoryBytes, nil)
 	local := query.NewLocal(placement, replicas, s.countedStore, pool)
-	s.Service = query.New(placement, local, pool, cluster.LeadSteps.Level())
+	s.Service = query.New(placement, local, pool)
 	return s
 }
 

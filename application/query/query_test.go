@@ -18,8 +18,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -30,7 +28,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -38,7 +35,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // rig is a service that reads this node's replicas over mocks, of eight shards of which a metric uses
 // two.
 type rig struct {
-	upgraded *bool
 	*query.Service
 	local    *query.Local
 	replicas *outboundmock.MockReplication
@@ -71,11 +67,10 @@ func newRig(t *testing.T) rig {
 		store:    outboundmock.NewMockShardReader(ctrl),
 		shards:   placement.OfMetric(cpu(t)),
 		query:    q,
-		upgraded: new(true),
 	}
 	pool := query.NewResultMemory(poolBytes, nil)
 	r.local = query.NewLocal(placement, r.replicas, r.store, pool)
-	r.Service = query.New(placement, r.local, pool, states.Gate(cluster.LeadSteps, func() bool { return *r.upgraded }))
+	r.Service = query.New(placement, r.local, pool)
 	return r
 }
 
@@ -310,7 +305,7 @@ func TestCallsOfAQueryShareItsAccount(t *testing.T) {
 
 // TestTooLargeNextToOtherQueries grows a query while a small one runs, as rules do all the time.
 func TestTooLargeNextToOtherQueries(t *testing.T) {
-	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20, nil), cluster.LeadSteps.Level())
+	service := query.New(shard.Map{}, nil, query.NewResultMemory(16<<20, nil))
 	var memory aggregate.MemoryBudget
 	for range 2 {
 		account, release, err := service.Reserve(t.Context())
@@ -536,7 +531,7 @@ func TestDeadlineElsewhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes, nil), cluster.LeadSteps.Level())
+		r.Service = query.New(placement, shards, query.NewResultMemory(poolBytes, nil))
 		_, err = r.aggregate(t.Context(), none)
 		wantFault(t, err, kind, code)
 	}
@@ -576,46 +571,7 @@ func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
 	})
 }
 
-// TestLeadStepsAreOmittedWithOldNodes covers nodes of 03c388b, which do not know lead steps: their results could not be
-// merged with those of others.
-func TestLeadStepsAreOmittedWithOldNodes(t *testing.T) {
-	for _, old := range []bool{true, false} {
-		r := newRig(t)
-		*r.upgraded = !old
-		want := aggregate.DetailSteps
-		if !old {
-			want |= aggregate.DetailLead
-		}
-		r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any())
-		r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).DoAndReturn(
-			func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-				if q.Detail() != want {
-					t.Errorf("old nodes %v: detail %b, want %b", old, q.Detail(), want)
-				}
-				return aggregate.Table{}, nil
-			})
-		_, _ = r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Request: aggregate.Request{Query: r.query, Aggregations: []aggregate.Aggregation{aggregate.Increase}},
-		})
-		if !old {
-			continue
-		}
-		months, err := calendar.ParseWindowIn("1mo", calendar.Zone{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: cpu(t), Window: months})
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
-		})
-		wantFault(t, err, fault.Unavailable, "format_level")
-	}
-}
-
-// TestNodeWithoutTimelines covers nodes up to 34d7c841, which reject the details of timelines.
+// TestNodeWithoutTimelines stands for a node of the last release that rejects a new detail.
 func TestNodeWithoutTimelines(t *testing.T) {
 	r := newRig(t)
 	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
@@ -634,23 +590,5 @@ func TestNodeWithoutTimelines(t *testing.T) {
 	_, err := run(aggregate.Rate)
 	wantFault(t, err, fault.Unavailable, "older_node")
 	_, err = run(aggregate.Integral)
-	wantFault(t, err, fault.Unavailable, "older_node")
-}
-
-// TestNodeWithoutOffsets covers nodes up to a1cfe700, which reject the width that marks shifted windows.
-func TestNodeWithoutOffsets(t *testing.T) {
-	r := newRig(t)
-	_, rejection := calendar.WindowOf(-2)
-	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
-	r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().Return(aggregate.Table{}, rejection)
-	w, errWindow := calendar.ParseWindow("1d")
-	w, errOffset := w.WithOffset(calendar.WindowOffset{Micros: 1})
-	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: cpu(t), Window: w})
-	if errWindow != nil || errOffset != nil || err != nil {
-		t.Fatal(errWindow, errOffset, err)
-	}
-	_, err = r.Aggregate(t.Context(), inbound.AggregateRequest{
-		Request: aggregate.Request{Query: q, Aggregations: aggregate.DefaultAggregations()},
-	})
 	wantFault(t, err, fault.Unavailable, "older_node")
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -108,7 +107,7 @@ func TestOnlyClientsAreChargedToTheAccount(t *testing.T) {
 	}
 	defer release()
 	memory := query.NewResultMemory(poolBytes, outbound.NewLimitedMemoryScope(account, available))
-	service := query.New(shard.Map{}, nil, memory, cluster.LeadSteps.Level())
+	service := query.New(shard.Map{}, nil, memory)
 	f := func(class workload.Class, bytes int64, want error) {
 		t.Helper()
 		budget, release, err := service.For(class).Reserve(t.Context())

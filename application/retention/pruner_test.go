@@ -12,7 +12,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/retention"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -109,9 +108,9 @@ func TestPruner(t *testing.T) {
 	})
 }
 
-// TestPrunerEndsSeries ends idle series once an hour, if the format level, their number and the limit allow it.
+// TestPrunerEndsSeries ends idle series once an hour, if their number and the limit allow it.
 func TestPrunerEndsSeries(t *testing.T) {
-	f := func(level cluster.FormatLevel, idle, ended, want int) {
+	f := func(idle, ended, want int) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			s := &pruneStore{idle: idle, counts: map[shard.ID]outbound.SeriesCount{0: {Stored: 5000, Ended: ended}}}
@@ -119,8 +118,7 @@ func TestPrunerEndsSeries(t *testing.T) {
 			replicas.EXPECT().Shards().Return([]outbound.ShardStatus{{Shard: 0, Leader: true}}).AnyTimes()
 			c := retention.NewPruner(retention.PrunerConfig{
 				Replicas: replicas, Series: seriesCounter{of: s}, PruneProposer: s, Clock: virtualClock{},
-				Features: level,
-				Ending:   outbound.EndingPolicy{After: 6 * time.Hour, Limit: 100},
+				Ending: outbound.EndingPolicy{After: 6 * time.Hour, Limit: 100},
 			})
 			first := outbound.Ending{Before: metric.Timestamp(time.Now().Add(-6 * time.Hour).UnixMicro()), Limit: 100}
 			for range 90 {
@@ -130,13 +128,12 @@ func TestPrunerEndsSeries(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 			if len(s.endings) != want || want > 0 && s.endings[0] != first {
-				t.Errorf("level %d, %d idle, %d ended: proposed %+v, want %d from %+v on",
-					level, idle, ended, s.endings, want, first)
+				t.Errorf("%d idle, %d ended: proposed %+v, want %d from %+v on",
+					idle, ended, s.endings, want, first)
 			}
 		})
 	}
-	f(4, 2000, 0, 2)
-	f(3, 2000, 0, 0)
-	f(4, 10, 0, 0)
-	f(4, 2000, 100, 0)
+	f(2000, 0, 2)
+	f(10, 0, 0)
+	f(2000, 100, 0)
 }

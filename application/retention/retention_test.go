@@ -247,7 +247,7 @@ func TestAttachedArchiveGetsCutoffs(t *testing.T) {
 		f := func(a archive.State, want int) {
 			t.Helper()
 			a.URL, a.Closing = "/archive", a.Closed
-			state, err := cluster.NewState(plain.Blueprint(), plain.Nodes(), cluster.Archive.Level())
+			state, err := cluster.NewState(plain.Blueprint(), plain.Nodes(), cluster.LevelMin)
 			if err := errors.Join(err, state.InheritArchive(a)); err != nil {
 				t.Fatal(err)
 			}

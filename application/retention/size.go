@@ -49,7 +49,7 @@ type Flusher interface {
 type TrimStore interface {
 	// Trim returns once t is replicated, or with cluster.ErrTrimOutdated.
 	Trim(ctx context.Context, t cluster.Trim) error
-	// StoreCounted returns once c is replicated. It needs cluster.SizeExemptions.
+	// StoreCounted returns once c is replicated.
 	StoreCounted(ctx context.Context, c cluster.Counted) error
 }
 

@@ -47,7 +47,10 @@ func newSized(t *testing.T, limit bytesize.Size) *sized {
 	t.Helper()
 	n := &sized{self: states.ID(t, "a"), state: states.New(t, "a")}
 	n.times = outbound.Times{Cluster: today.Start() + 1, Retention: outbound.RetentionTime{At: today.Start() + 1}}
-	err := errors.Join(n.state.SetFormatLevel(5), n.state.SetRetention(metric.RetentionPolicy{Size: limit}))
+	err := errors.Join(
+		n.state.SetFormatLevel(cluster.LevelMin),
+		n.state.SetRetention(metric.RetentionPolicy{Size: limit}),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,19 +152,18 @@ func TestTrimmer(t *testing.T) {
 	future := func(n *sized) { n.future = 20 << 20 }
 	f("future samples", 10<<20, future, 0, "20.0 MiB of samples dated after "+today.String())
 	f("future samples and growth", 6<<20, future, today-5, "samples dated after")
-	forever := func(level cluster.FormatLevel, size bytesize.Size) func(*sized) {
+	forever := func(size bytesize.Size) func(*sized) {
 		return func(n *sized) {
 			n.forever = size
 			policy := n.state.Retention()
 			policy.Rules = []metric.RetentionRule{{Pattern: "billing"}}
-			if err := errors.Join(n.state.SetFormatLevel(level), n.state.SetRetention(policy)); err != nil {
+			if err := n.state.SetRetention(policy); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	f("kept forever", 10<<20, forever(6, 2<<20), today-7, "")
-	f("kept forever, and cannot fit", 10<<20, forever(6, 9<<20), 0, "9.0 MiB of metrics that a rule keeps forever")
-	f("kept forever, before the upgrade", 10<<20, forever(5, 2<<20), 0, "POST /cluster/upgrade")
+	f("kept forever", 10<<20, forever(2<<20), today-7, "")
+	f("kept forever, and cannot fit", 10<<20, forever(9<<20), 0, "9.0 MiB of metrics that a rule keeps forever")
 	f("nothing is archived", 1<<20, func(n *sized) {
 		settings := archive.Settings{URL: "/archive", After: 24 * time.Hour, KeepLocal: 24 * time.Hour}
 		if err := n.state.ChangeArchive(archive.Change{Configure: &archive.Configure{To: settings}}); err != nil {

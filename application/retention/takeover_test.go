@@ -26,14 +26,14 @@ type oneOfFour struct {
 	trimmer *retention.Trimmer
 }
 
-func newOneOfFour(t *testing.T, level cluster.FormatLevel, limit bytesize.Size) *oneOfFour {
+func newOneOfFour(t *testing.T, limit bytesize.Size) *oneOfFour {
 	t.Helper()
 	n := &oneOfFour{sized: newSized(t, limit), t: t}
 	blueprint := n.state.Blueprint()
 	var err error
 	blueprint.Shards, err = shard.NewMap(4, 4)
 	n.must(err)
-	n.state, err = cluster.NewState(blueprint, states.New(t, "a", "b", "c", "d").Nodes(), level)
+	n.state, err = cluster.NewState(blueprint, states.New(t, "a", "b", "c", "d").Nodes(), cluster.LevelMin)
 	n.must(err)
 	n.must(n.state.SetRetention(metric.RetentionPolicy{Size: limit}))
 	n.trimmer = n.newTrimmer()
@@ -81,28 +81,26 @@ func (n *oneOfFour) wantDays(days int, problem string) {
 }
 
 func TestRepairExpiresNothing(t *testing.T) {
-	for _, level := range []cluster.FormatLevel{5, 6} {
-		n := newOneOfFour(t, level, 30<<20)
-		n.rebalance("d")
-		n.wantDays(10, "10.0 MiB of replicas that it has taken over")
-		n.grow(1)
-		n.wantDays(9, "taken over")
-		n.trimmer = n.newTrimmer() // a restart
-		n.wantDays(9, "taken over")
-		n.rebalance("")
-		n.wantDays(9, "")
-		n.grow(1)
-		n.wantDays(8, "")
-	}
+	n := newOneOfFour(t, 30<<20)
+	n.rebalance("d")
+	n.wantDays(10, "10.0 MiB of replicas that it has taken over")
+	n.grow(1)
+	n.wantDays(9, "taken over")
+	n.trimmer = n.newTrimmer() // a restart
+	n.wantDays(9, "taken over")
+	n.rebalance("")
+	n.wantDays(9, "")
+	n.grow(1)
+	n.wantDays(8, "")
 }
 
 func TestReplicasThatFitCountOnlyIfTheyStay(t *testing.T) {
-	outage := newOneOfFour(t, 6, 40<<20)
+	outage := newOneOfFour(t, 40<<20)
 	outage.rebalance("d")
 	outage.grow(1)
 	outage.wantDays(10, "taken over")
 
-	removal := newOneOfFour(t, 6, 40<<20)
+	removal := newOneOfFour(t, 40<<20)
 	removal.must(removal.state.SetDraining(states.ID(t, "d"), true))
 	removal.rebalance("")
 	removal.grow(1)
@@ -110,9 +108,9 @@ func TestReplicasThatFitCountOnlyIfTheyStay(t *testing.T) {
 }
 
 func TestRemovalExpiresOnlyWithConsent(t *testing.T) {
-	f := func(level cluster.FormatLevel, consent func(*oneOfFour)) {
+	f := func(consent func(*oneOfFour)) {
 		t.Helper()
-		n := newOneOfFour(t, level, 30<<20)
+		n := newOneOfFour(t, 30<<20)
 		n.must(n.state.SetDraining(states.ID(t, "d"), true))
 		n.rebalance("")
 		n.must(n.state.RemoveNode(states.ID(t, "d")))
@@ -121,9 +119,8 @@ func TestRemovalExpiresOnlyWithConsent(t *testing.T) {
 		n.wantDays(7, "")
 	}
 	confirm := func(n *oneOfFour) { n.state.ConfirmTime(today.Start()) }
-	f(5, confirm)
-	f(6, confirm)
-	f(6, func(n *oneOfFour) {
+	f(confirm)
+	f(func(n *oneOfFour) {
 		policy := n.state.Retention()
 		policy.Size++
 		n.must(n.state.SetRetention(policy))
@@ -132,7 +129,7 @@ func TestRemovalExpiresOnlyWithConsent(t *testing.T) {
 }
 
 func TestPreviewOfARemoval(t *testing.T) {
-	n, queries := newOneOfFour(t, 6, 30<<20), inboundmock.NewMockQueries(gomock.NewController(t))
+	n, queries := newOneOfFour(t, 30<<20), inboundmock.NewMockQueries(gomock.NewController(t))
 	queries.EXPECT().ListSeries(gomock.Any(), gomock.Any()).AnyTimes().Return(inbound.Listed{}, nil)
 	const first archive.Day = today - 9
 	n.must(n.state.Trim(cluster.Trim{Epoch: n.state.Retention().Epoch, To: metric.Trimmed{Before: first.Start()}}))
@@ -152,41 +149,30 @@ func TestPreviewOfARemoval(t *testing.T) {
 }
 
 func TestReplicasStillCountAfterARestart(t *testing.T) {
-	f := func(healed string, level, upgraded cluster.FormatLevel) {
+	f := func(healed string) {
 		t.Helper()
-		n, node := newOneOfFour(t, level, 30<<20), states.ID(t, healed)
+		n, node := newOneOfFour(t, 30<<20), states.ID(t, healed)
 		for _, id := range n.state.ShardsOn(node) {
 			n.must(n.state.Apply(cluster.Move{Group: cluster.ShardGroup(id), From: node, To: node, Epoch: 1}))
 			n.must(n.state.Settle(cluster.ShardGroup(id), 2))
 		}
 		n.work()
-		n.must(n.state.SetFormatLevel(upgraded))
 		n.wantDays(10, "")
 		n.trimmer = n.newTrimmer()
 		n.grow(1)
 		n.wantDays(9, "")
 	}
-	f("b", 5, 5)
-	f("a", 5, 6)
-	f("a", 6, 6)
-}
-
-func TestUpgradeIsNoConsent(t *testing.T) {
-	n := newOneOfFour(t, 5, 30<<20)
-	n.rebalance("d")
-	n.must(n.state.SetFormatLevel(6))
-	n.wantDays(10, "taken over")
+	f("b")
+	f("a")
 }
 
 func TestAnUnchangedLimitIsNoConsent(t *testing.T) {
-	for _, level := range []cluster.FormatLevel{5, 6} {
-		n := newOneOfFour(t, level, 30<<20)
-		n.rebalance("d")
-		policy := n.state.Retention()
-		n.must(n.state.SetRetention(policy))
-		n.wantDays(10, "taken over")
-		policy.Default = 365 * 24 * time.Hour
-		n.must(n.state.SetRetention(policy))
-		n.wantDays(10, "taken over")
-	}
+	n := newOneOfFour(t, 30<<20)
+	n.rebalance("d")
+	policy := n.state.Retention()
+	n.must(n.state.SetRetention(policy))
+	n.wantDays(10, "taken over")
+	policy.Default = 365 * 24 * time.Hour
+	n.must(n.state.SetRetention(policy))
+	n.wantDays(10, "taken over")
 }

@@ -1,13 +1,10 @@
 package rules_test
 
 import (
-	"math"
 	"testing"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // TestAlertsStayVisible checks the status of a group between two evaluations, after a takeover and after changes of the
@@ -65,39 +62,6 @@ func TestExceededLimitResolvesNoAlert(t *testing.T) {
 		for _, one := range s.since(changed) {
 			if at := fired([]notified{one}); !at.Equal(before) {
 				t.Fatalf("the alerts are %v, want the one that fired at %v", one.alerts, before)
-			}
-		}
-	})
-}
-
-// TestAlertsWorkAtTheFirstFormatLevel uses a store that rejects special values.
-func TestAlertsWorkAtTheFirstFormatLevel(t *testing.T) {
-	t.Parallel()
-	inSite(t, interval, func(s *site) {
-		t := s.t
-		s.set(func() {
-			s.mu.fail = func(request any) error {
-				if req, ok := request.(inbound.RecordRequest); ok && req.Special {
-					return fault.New(fault.Unavailable, "format_level", "special values cannot be stored")
-				}
-				return nil
-			}
-		})
-		time.Sleep(5 * time.Second)
-		ends := time.Now()
-		s.set(func() { s.mu.ends = ends })
-		time.Sleep(5 * time.Second)
-		status := s.evaluators[0].Local()[0]
-		if status.Missing > 1 || len(status.Rules[0].Alerts) != 1 || status.Rules[0].Alerts[0].State != rule.Inactive {
-			t.Errorf("after the end of the alert the group is shown as %+v", status)
-		}
-		s.Lock()
-		defer s.Unlock()
-		for _, samples := range s.samples {
-			for at, value := range samples {
-				if math.IsNaN(value) {
-					t.Errorf("a special value was stored at %v", at)
-				}
 			}
 		}
 	})

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/sending"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -188,21 +187,15 @@ func TestCursorIsRemovedOnlyWithProof(t *testing.T) {
 			w.t.Errorf("the log has %q, want the discarded backlog", w.logged)
 		}
 		w.want(0, "") // It was not behind.
-		w.level--
-		w.isConfigured = true
-		f(time.Minute, 0)
-		w.want(0, "needs format level 7")
 	})
 }
 
-func TestWritesAreOutgoingFromTheirLevelOn(t *testing.T) {
-	for level, want := range map[cluster.FormatLevel]write.Rule{6: write.KeepValues, 7: write.KeepValues.Outgoing()} {
-		next := inboundmock.NewMockRecorder(gomock.NewController(t))
-		next.EXPECT().Record(gomock.Any(), inbound.RecordRequest{Rule: want})
-		r := sending.Recorder{Next: next, Features: level}
-		if _, err := r.Record(t.Context(), inbound.RecordRequest{Rule: write.KeepValues}); err != nil {
-			t.Error(err)
-		}
+func TestWritesAreOutgoing(t *testing.T) {
+	next := inboundmock.NewMockRecorder(gomock.NewController(t))
+	next.EXPECT().Record(gomock.Any(), inbound.RecordRequest{Rule: write.KeepValues.Outgoing()})
+	r := sending.Recorder{Next: next}
+	if _, err := r.Record(t.Context(), inbound.RecordRequest{Rule: write.KeepValues}); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -216,7 +209,7 @@ func TestResultsBeforeARestoreAreNotOutgoing(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		next.EXPECT().Record(gomock.Any(), inbound.RecordRequest{Observations: results, Rule: want})
 		r := sending.Recorder{
-			Next: next, Features: cluster.Outbox.Level(), Clock: states.Clock{},
+			Next: next, Clock: states.Clock{},
 			RestoredAt: metric.Timestamp(now.Add(restored).UnixMicro()),
 		}
 		request := inbound.RecordRequest{Observations: results, Rule: write.KeepValues}

@@ -33,7 +33,6 @@ type world struct {
 	t       *testing.T
 	nodes   [2]*member
 	state   outbox.State
-	level   cluster.FormatLevel
 	logTime time.Duration // of the shard; that of records is 0
 
 	owner, leader                   int
@@ -57,7 +56,7 @@ type member struct {
 func inWorld(t *testing.T, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, level: cluster.Outbox.Level(), isConfigured: true}
+		w := &world{t: t, isConfigured: true}
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()
@@ -128,10 +127,6 @@ func (w *world) SamplesNotSent(_, reason string) {
 }
 
 func (w *world) IsShort() bool { return locked(w, func() bool { return w.isFull }) }
-
-func (w *world) Enabled(f cluster.Feature) bool {
-	return locked(w, func() bool { return w.level.Enabled(f) })
-}
 
 func (w *world) Leader(shard.ID) cluster.NodeID {
 	return locked(w, func() cluster.NodeID { return w.nodes[w.leader].id })

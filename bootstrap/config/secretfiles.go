@@ -111,10 +111,6 @@ func (r *Reloader) WatchTokens(tokens *access.Tokens) error {
 		}
 	} else if r.config.AuthToken != "" {
 		tokens.AddAdmin("AUTH_TOKEN", string(r.config.AuthToken))
-		if quoted := r.config.quoted["AUTH_TOKEN"]; quoted != "" && !access.IsPublic(string(r.config.AuthToken)) {
-			// clients of earlier releases send the quotes of CONFIG_FILE, too
-			tokens.AddAdmin("AUTH_TOKEN", string(quoted))
-		}
 	}
 	if r.config.TokensFile == "" {
 		return nil

@@ -124,15 +124,11 @@ func fetchIncrement(ctx context.Context, from *client.Client, base shard.Base, u
 	if err != nil {
 		return fmt.Errorf("encode the request: %w", err)
 	}
-	status, err := from.Do(
+	_, err = from.Do(
 		ctx,
 		client.Request{Method: http.MethodPost, Path: "/cluster/backup/increment", Body: body},
 		use,
 	)
-	if status == http.StatusNotFound {
-		return fault.Newf(fault.Conflict, "upgrade_needed",
-			"the server at %s has no incremental backups; upgrade it, or omit --incremental", from.URL())
-	}
 	return err
 }
 

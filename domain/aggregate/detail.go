@@ -22,7 +22,7 @@ const (
 	DetailEdges                         // with an ordered detail: an Edge for each series without a lead; level 4
 	DetailRates                         // with DetailSteps: a Timeline of the speeds between samples
 	DetailHolds                         // instead of partials: a Timeline of the values between samples
-	DetailNeighbours                    // with DetailRates: include the steps across both ends of the range
+	DetailNeighbours                    // exactly with DetailRates: include the steps across both ends of the range
 
 	// modifiers change how samples are folded; partials do not carry them.
 	modifiers = DetailLead | DetailNewest | DetailEdges | DetailRates | DetailHolds | DetailNeighbours
@@ -36,7 +36,7 @@ func (d Detail) isValid() bool {
 	switch {
 	case d&DetailHolds != 0:
 		return d&^(DetailHolds|DetailLead|DetailNewest|DetailEdges) == 0
-	case d&DetailRates != 0 && d&DetailSteps == 0, d&DetailNeighbours != 0 && d&DetailRates == 0:
+	case d&DetailRates != 0 && d&DetailSteps == 0, (d&DetailNeighbours == 0) != (d&DetailRates == 0):
 		return false
 	}
 	return d&^DetailAll == 0

@@ -12,7 +12,7 @@ import (
 // groups whose last windows are empty, and only the series that were active about as recently.
 func (c *computation) readEnded() error {
 	req := &c.request
-	if !req.repeats() || req.HoldLimit > 0 || req.WithoutLead {
+	if !req.repeats() || req.HoldLimit > 0 {
 		return nil
 	}
 	until := min(req.Query.span.To(), req.Now)

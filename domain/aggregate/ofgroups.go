@@ -8,8 +8,7 @@ import (
 )
 
 // OfGroups returns q for only the groups with these values of its GroupBy keys, of which there is at least one. Its
-// matchers exclude most other series, so that their samples are not read. A node of an older release also returns the
-// other groups that they select.
+// matchers exclude most other series, so that their samples are not read.
 func (q Query) OfGroups(groups [][]string) Query {
 	var matchers []metric.Matcher
 	for i, key := range q.groupBy {

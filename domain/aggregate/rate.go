@@ -138,8 +138,7 @@ func (t timelineBuilder) chooseStart(first metric.Timestamp) {
 	if shrinks {
 		t.period.start = first
 	}
-	extends := shrinks || !q.HasNeighbours()
-	t.Heads = slices.DeleteFunc(t.Heads, func(h Head) bool { return !extends || h.Reach > t.period.start })
+	t.Heads = slices.DeleteFunc(t.Heads, func(h Head) bool { return !shrinks || h.Reach > t.period.start })
 }
 
 // chooseEnd sets the end of the period, and keeps the tails that are extended to it: those that are alive, and those
@@ -152,7 +151,7 @@ func (t timelineBuilder) chooseEnd(last metric.Timestamp) {
 	if shrinks {
 		end = last
 	}
-	extends := shrinks || to >= now || !q.HasNeighbours()
+	extends := shrinks || to >= now
 	t.Tails = slices.DeleteFunc(t.Tails, func(tail Tail) bool {
 		hasLastInstant := tail.At == end && t.Samples.Last() == end
 		return !tail.isAlive(now) && !(extends && tail.Reach >= end) && !hasLastInstant

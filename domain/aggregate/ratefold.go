@@ -49,7 +49,7 @@ func (f *rateFold) endDeltas(e *Edge) {
 // end completes the rate of a whole counter, whose edge includes its lead.
 func (f *rateFold) end(e *Edge) {
 	t, q := f.timeline, &f.timeline.b.query
-	t.b.hasNewSeries = t.b.hasNewSeries || (q.HasNeighbours() && f.isNew(e))
+	t.b.hasNewSeries = t.b.hasNewSeries || f.isNew(e)
 	if e.IsEmpty {
 		return
 	}
@@ -115,11 +115,10 @@ func (e *Edge) tail() Tail {
 	return tail
 }
 
-// keepHead keeps a head for the gateway, unless it cannot count. Gateways of release a1cfe700, whose queries have no
-// neighbours, decide by other rules, and get all heads and tails.
+// keepHead keeps a head for the gateway, unless it cannot count.
 func (f *rateFold) keepHead(h Head) {
 	t, q := f.timeline, &f.timeline.b.query
-	if h.At > q.span.From() && (!q.HasNeighbours() || h.Reach <= t.Samples.First()) {
+	if h.At > q.span.From() && h.Reach <= t.Samples.First() {
 		t.Heads = append(t.Heads, h)
 		t.b.fail(t.b.charge(tailBytes))
 	}
@@ -128,12 +127,8 @@ func (f *rateFold) keepHead(h Head) {
 // keepTail is keepHead for a tail.
 func (f *rateFold) keepTail(tail Tail) {
 	t, q := f.timeline, &f.timeline.b.query
-	switch {
-	case !q.HasNeighbours():
-		tail.Grace = 0
-		t.addTail(tail)
-	case tail.At >= q.ActiveFrom() && tail.isAlive(q.hold.Now),
-		tail.At >= q.span.From() && tail.Reach >= t.Samples.Last():
+	isAlive := tail.At >= q.ActiveFrom() && tail.isAlive(q.hold.Now)
+	if isAlive || (tail.At >= q.span.From() && tail.Reach >= t.Samples.Last()) {
 		t.addTail(tail)
 	}
 }

@@ -95,7 +95,7 @@ type Tombstone struct {
 	Range    calendar.TimeRange
 	// WholeRecords applies Range to the times of records, not of their stored values.
 	WholeRecords bool
-	// Event, unless zero, limits it to the samples with this ID. It needs format level 6.
+	// Event, unless zero, limits it to the samples with this ID.
 	Event metric.EventID
 }
 

@@ -8,7 +8,7 @@ import (
 // sparingReplicasMin is the size from which a Raft group keeps its quorum without one replica.
 const sparingReplicasMin = 3
 
-// Survey is what the nodes and replicas of a cluster report at one moment. Whatever an older release does not report
+// Survey is what the nodes and replicas of a cluster report at one moment. Whatever a node does not report
 // stays zero.
 type Survey struct {
 	Nodes  map[NodeID]NodeCondition

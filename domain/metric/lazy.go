@@ -29,9 +29,9 @@ func (l *LazySeries) Handle(attached any) Series {
 	return Series{data: &l.data}
 }
 
-// CanBeLazy reports whether a LazySeries may stand for s. Excluding the rare kinds of series here lets every write test
-// for them without parsing.
-func (s Series) CanBeLazy() bool { return !s.IsClusterState() && !s.IsExtended() }
+// CanBeLazy reports whether a LazySeries may stand for s. Excluding the cluster's state here lets every write test
+// for it without parsing.
+func (s Series) CanBeLazy() bool { return !s.IsClusterState() }
 
 // IsLazy reports whether s is the handle of a LazySeries.
 func (s Series) IsLazy() bool { return s.data.lazy != nil }

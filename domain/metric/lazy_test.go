@@ -18,7 +18,7 @@ func TestLazySeriesIsParsedOnceAndOnlyOnDemand(t *testing.T) {
 	parser := &countingParser{}
 	lazy := metric.LazySeries{Parser: parser, Head: []byte("up"), Tail: []byte(`{job="a"}`), KeyBytesMax: 64}
 	s := lazy.Handle("memo")
-	if s.IsZero() || !s.IsLazy() || s.IsExtended() || s.IsClusterState() || s.KeyBytesMax() != 64 ||
+	if s.IsZero() || !s.IsLazy() || s.IsClusterState() || s.KeyBytesMax() != 64 ||
 		s.Attached() != "memo" ||
 		!(metric.Part{}).Has(s) || parser.calls != 0 {
 		t.Fatalf("an unparsed series has wrong properties, or was parsed %d times", parser.calls)

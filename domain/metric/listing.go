@@ -57,13 +57,11 @@ type ListingSpec struct {
 	Key      string // for ListTagValues and RankTagValues
 	// Since omits series whose newest sample is older; 0 omits none.
 	Since Timestamp
-	// Before omits series whose oldest sample is not older; 0 omits none. Deleted or expired samples may still count,
-	// and nodes of release 078e8c6 ignore it.
+	// Before omits series whose oldest sample is not older; 0 omits none. Deleted or expired samples may still count.
 	Before Timestamp
 	Limit  int // 0: ListingDefault
-	// Reserved includes metrics with reserved names, and After omits those up to this name. Both need format level 4.
-	// Among the series of one Metric, After omits those up to this key; nodes of release 5060d31 ignore that, and
-	// those of b49fa00 in the archive.
+	// Reserved includes metrics with reserved names, and After omits those up to this name.
+	// Among the series of one Metric, After omits those up to this key.
 	Reserved bool
 	After    string
 	// Active omits the series that have ended, so that neither their index nor the archive is read.

@@ -33,8 +33,8 @@ func TestPatternsOfLargeVariables(t *testing.T) {
 			t.Fatalf("%s of %s: %v", pattern, format, err)
 		}
 		matches := func(v string) bool { return m.MatchValue(0, strings.ReplaceAll(value, "$v", v), true) }
-		if !m.IsLong() || !matches(values[0]) || !matches(values[7777]) || matches("other") {
-			t.Errorf("%s of %s selects other values, or is not long", pattern, format)
+		if !matches(values[0]) || !matches(values[7777]) || matches("other") {
+			t.Errorf("%s of %s selects other values", pattern, format)
 		}
 	}
 	f("pod-%x", "($v)", "$v")

@@ -31,7 +31,7 @@ const (
 	MatchersMax = 64
 	// MatcherValuesMax bounds the values of one matcher.
 	MatcherValuesMax = 100_000
-	// ShortValuesMax bounds the values of a matcher that is not long: see IsLong.
+	// ShortValuesMax bounds the values of a matcher that a query derives by itself.
 	ShortValuesMax = 10_000
 	// PatternBytesMax bounds a pattern, in bytes. Patterns that only list values have MatcherValuesMax instead.
 	PatternBytesMax = 1 << 20
@@ -143,8 +143,7 @@ func plainValues(patterns []string) (values []string, ok bool) {
 		return nil, false
 	}
 	values, ok = alternatives(patterns[0])
-	// Nodes of format level 3 accept control characters in patterns, but not in values.
-	needsPattern := func(v string) bool { return checkValue("", "", v) != nil || !isBasicValue(v) }
+	needsPattern := func(v string) bool { return checkValue("", "", v) != nil }
 	return values, ok && !slices.ContainsFunc(values, needsPattern)
 }
 
@@ -259,13 +258,6 @@ func (c *compiled) contains(value string) bool {
 	}
 	_, found := slices.BinarySearch(c.Values, value)
 	return found
-}
-
-// IsLong reports whether a matcher exceeds what nodes of format level 4 accept.
-func (m Matchers) IsLong() bool {
-	return slices.ContainsFunc(m.list, func(c compiled) bool {
-		return len(c.Values) > ShortValuesMax || (c.pattern != nil && IsLongPattern(c.Values[0]))
-	})
 }
 
 // HasPattern reports whether a matcher needs a regular expression.

@@ -72,9 +72,6 @@ func fingerprintOf(list []Matcher) uint64 {
 // IsAll reports whether p has every series.
 func (p Part) IsAll() bool { return p.about.IsZero() }
 
-// RestrictsNames reports whether p is restricted to some metrics.
-func (p Part) RestrictsNames() bool { return !p.names.IsZero() }
-
 // of returns which series of a metric are in p, false if none can be.
 func (p Part) of(name Metric) (which Matchers, some bool) {
 	switch {

@@ -36,9 +36,6 @@ func (l Listing) rank(parts [][]string) []string {
 	for _, part := range parts {
 		for _, text := range part {
 			item := ParseRanked(text)
-			if l.kind == RankMetrics && !l.metric.IsZero() && item.Name != l.metric.String() {
-				continue // Nodes of release 078e8c6 rank all metrics.
-			}
 			if l.kind == RankTags { // Shards may share values, so these do not add up.
 				counts[item.Name] = max(counts[item.Name], item.Count)
 			} else {

@@ -25,19 +25,3 @@ func TestRankings(t *testing.T) {
 		t.Errorf("parsed %+v", got)
 	}
 }
-
-// Nodes of release 078e8c6 ignore the metric of a ranking.
-func TestMergeKeepsOnlyTheRankedMetric(t *testing.T) {
-	name, err := metric.New("cpu")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := metric.NewListing(metric.ListingSpec{Kind: metric.RankMetrics, Metric: name})
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, want := l.Merge([][]string{{"9\tdisk", "2\tcpu"}, {"3\tcpu"}}), []string{"5\tcpu"}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}

@@ -40,7 +40,7 @@ const (
 // Disk is what a node reports about the disk of its Raft log.
 type Disk struct {
 	State DiskState
-	// Peak is the highest latency of the last seconds. It is 0 if unknown, as for nodes of release 5060d31.
+	// Peak is the highest latency of the last seconds. It is 0 if unknown.
 	Peak time.Duration
 }
 

@@ -8,9 +8,9 @@ type FlushState uint8
 
 // The states of a node's flushes.
 const (
-	FlushWorking FlushState = iota // or unknown, up to release a1cfe700
-	FlushFailing                   // the last flush of a shard failed, or a flush hangs
-	FlushBlocked                   // and the memtables are full
+	FlushWorking FlushState = iota
+	FlushFailing            // the last flush of a shard failed, or a flush hangs
+	FlushBlocked            // and the memtables are full
 )
 
 // UnflushedNodes returns the nodes whose flushes are in this state or a worse one. As in FullNodes, a node that is down

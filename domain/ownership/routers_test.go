@@ -9,16 +9,13 @@ import (
 
 func TestRouterFailsOver(t *testing.T) {
 	task := ownership.Task{Kind: ownership.Router}
-	const previousRelease = -1
 	f := func(failing [3]int, wantRouters, wantBypassed string) {
 		t.Helper()
 		var live []ownership.Report
 		for i, name := range []string{"a", "b", "c"} {
 			live = append(live, ownership.Report{
 				Node: id(name), Inventory: ownership.Inventory{}.With(task.Kind, []uint64{task.ID}),
-				Status: ownership.Status{
-					FailingIntegrations: max(failing[i], 0), RouterFailover: failing[i] != previousRelease,
-				},
+				Status: ownership.Status{FailingIntegrations: failing[i]},
 			})
 		}
 		v := ownership.NewView(ownership.Reports{Live: live})
@@ -33,5 +30,4 @@ func TestRouterFailsOver(t *testing.T) {
 	f([3]int{0, 0, 1}, "[a b c]", "[c]")
 	f([3]int{1, 1, 0}, "[c a b]", "[a b]")
 	f([3]int{2, 1, 2}, "[b a c]", "[a c]")
-	f([3]int{1, 0, previousRelease}, "[a]", "[]")
 }

@@ -34,8 +34,6 @@ func report(description string) ownership.Report {
 	r.Inventory = r.Inventory.With(target.Kind, []uint64{target.ID}).With(group.Kind, []uint64{group.ID})
 	for _, word := range words[1:] {
 		switch word {
-		case "legacy":
-			r = ownership.Report{Node: r.Node, Legacy: true}
 		case "empty":
 			r.Inventory = ownership.Inventory{}
 		case "mute":
@@ -115,9 +113,7 @@ func TestOwner(t *testing.T) {
 	f("a", "a", "a", "a leads", "b leads empty cut:c", "c")
 	f("a", "a", "a", "a leads cut:b", "b leads down")
 	f("a", "a", "b", "a empty mute", "b empty") // removed tasks
-	f("a", "a", "a", "a legacy", "b")
-	f("a", "c", "c", "a empty", "b legacy", "c")
-	f("x", "x", "x", "a", "b") // the leader has not reported yet
+	f("x", "x", "x", "a", "b")                  // the leader has not reported yet
 }
 
 // TestNodesAgree checks that the order of the reports, which differs between nodes, does not matter, and that a task
@@ -207,7 +203,6 @@ func TestRemoved(t *testing.T) {
 	f(false, view("a empty", "b"))
 	f(false, view("a empty", "b down"))
 	f(false, view("a empty", "b empty rejected"))
-	f(false, view("a empty", "b legacy"))
 	f(false, ownership.NewView(ownership.Reports{Live: []ownership.Report{report("a empty")}, Unknown: 1}))
 }
 
@@ -218,7 +213,7 @@ func TestSenders(t *testing.T) {
 			t.Errorf("Senders of %q = %s, want %s", nodes, got, want)
 		}
 	}
-	f("[a b]", "b", "a", "c legacy")
+	f("[a b]", "b", "a")
 	f("[c b a]", "a mute", "b failing", "c")
 	f("[b]", "a empty", "b mute")
 	f("[b a]", "a empty mute", "b empty")

@@ -77,15 +77,6 @@ func (r Rule) Outgoing() Rule {
 // IsOutgoing reports whether the samples are sent by remote write.
 func (r Rule) IsOutgoing() bool { return r.isOutgoing }
 
-// Replacing returns the rule for those rows of a merge that replace samples. Gateways need it where the shards cannot
-// merge, and they compare the rows themselves.
-func (r Rule) Replacing() Rule {
-	if r.mode == merge.History {
-		return KeepValues
-	}
-	return Rule{kind: keepingTies, isCorrection: r.isCorrection}
-}
-
 // Replaces reports whether a sample replaces the earlier ones of its series and timestamp without a comparison.
 func (r Rule) Replaces() bool { return r.kind != appending && r.kind != merging }
 

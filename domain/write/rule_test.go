@@ -54,9 +54,4 @@ func TestProperties(t *testing.T) {
 	f(write.Scrape(slot).WithoutKeepValues(), "replaces slot keyless")
 	f(write.Append.WithoutKeepValues(), "")
 	f(write.KeepTies.WithoutKeepValues(), "replaces ties")
-
-	f(write.Correct.Replacing(), "replaces ties correction")
-	f(write.Merge(merge.Replace).Replacing(), "replaces ties")
-	f(write.Merge(merge.Restore).Replacing(), "replaces ties")
-	f(write.Merge(merge.History).Replacing(), "replaces values keyless")
 }

@@ -182,7 +182,7 @@ type ShardVerification struct {
 	Index    uint64 // log index at which the digests were taken; 0 if no replica responded
 	Result   VerificationResult
 	Replicas []ReplicaVerification
-	// Days are those on which replicas differ, ascending. They are known from the level of cluster.DayDigests on.
+	// Days are those on which replicas differ, ascending.
 	Days []archive.Day
 }
 

@@ -83,8 +83,8 @@ type ArchiveOutcome struct {
 	Evicted  []string      // only of Detach, see archive.State.EvictedByDetach
 }
 
-// Archive shows and changes the cluster's archive, on every node. All methods but Status return Conflict
-// (upgrade_needed) below its format level, and Unavailable without a leader of the meta group or without the store.
+// Archive shows and changes the cluster's archive, on every node. All methods but Status return Unavailable
+// without a leader of the meta group or without the store.
 type Archive interface {
 	// Status returns the current status or, without a leader, what this node knows.
 	Status(ctx context.Context) (ArchiveStatus, error)

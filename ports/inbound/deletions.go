@@ -47,8 +47,7 @@ type MetricPreview struct {
 
 // Deletions deletes samples for clients, in the shards and in the archive.
 //
-// Both methods return Forbidden (series_not_allowed) for a metric of the cluster's own state, and Conflict
-// (upgrade_needed) if the cluster does not have cluster.DeleteByLabel and a selector is more than a metric's name.
+// Both methods return Forbidden (series_not_allowed) for a metric of the cluster's own state.
 type Deletions interface {
 	// Delete deletes every selected sample that was acknowledged before the call. When it returns, the deletion is
 	// durable on a majority of replicas and visible to all reads. It checks all selectors before it deletes anything,

@@ -36,8 +36,8 @@ type ImportReply struct {
 
 // Importer stores imports, corrections and events with IDs.
 type Importer interface {
-	// Import returns the errors of Recorder.Record, and Conflict (upgrade_needed) for IDs below format level 6. It may
-	// be repeated after any error, unless it appends rows that have neither an ID nor an Idempotency.
+	// Import returns the errors of Recorder.Record. It may be repeated after any error, unless it appends rows
+	// that have neither an ID nor an Idempotency.
 	//
 	// Rows of archived days are compared, too, and rejected if they would change something. Unless the request has
 	// Rejections, that holds only for rows with IDs, and any other rejection but a series limit fails the request.

@@ -9,9 +9,7 @@ type ShardDeleter interface {
 	// durable on a majority of replicas and visible to all reads. It is idempotent, so callers retry it after an error
 	// of kind Unavailable.
 	//
-	// It returns NotFound (metric_not_found) if none of the metrics has a series, matching or not, and Conflict
-	// (upgrade_needed) for Others or Matchers without cluster.DeleteByLabel. Callers set WholeRecords only with
-	// cluster.WholeRecords, and never Keys.
+	// It returns NotFound (metric_not_found) if none of the metrics has a series, matching or not. Callers never set Keys.
 	Delete(ctx context.Context, d Deletion) (Deleted, error)
 }
 

@@ -34,8 +34,8 @@ type Documents interface {
 	// Put adds a document or replaces its content. d.Revision must be the one that is stored, 0 if there is none, or
 	// AnyRevision; else it returns Conflict (document_changed). It returns the document with its new revision, which
 	// this node's Get has from then on. Other errors: Invalid (invalid_name, document_too_large), Exhausted
-	// (documents_full), Conflict (upgrade_needed) while nodes of an earlier release may run, Unavailable (no_leader),
-	// and Unavailable (outcome_unknown), after which the same call does no harm.
+	// (documents_full), Unavailable (no_leader), and Unavailable (outcome_unknown), after which the same call does no
+	// harm.
 	Put(ctx context.Context, d Document) (Document, error)
 	// Delete removes a document with this revision, or AnyRevision. It returns NotFound (document_unknown) if there is
 	// none, and the errors of Put.

@@ -47,7 +47,7 @@ type Node interface {
 	// proposed that mark as a command to compare replicas at the same entry. DigestAt waits until the entry is applied.
 	// It returns Unavailable (mark_unknown) if the entry did not arrive before ctx ended or its digest is no longer
 	// kept, because the node restarted or newer marks came.
-	DigestAt(ctx context.Context, id shard.ID, mark uint64, kind DigestKind) (ReplicaDigest, error)
+	DigestAt(ctx context.Context, id shard.ID, mark uint64) (ReplicaDigest, error)
 	// TakeSnapshot passes use a new snapshot of the shard with its data. It has every write that was acknowledged by
 	// any node before the call. Writes continue meanwhile. The data is valid until use returns. Only Index and Term of
 	// the snapshot's state are set. It returns the error of use, or Unavailable if the shard has no leader.
@@ -81,18 +81,18 @@ type Node interface {
 	// Metrics returns the node's own metrics in Prometheus' text format.
 	Metrics(ctx context.Context) ([]byte, error)
 	// Ownership returns the node's own report and the newest ones that it has of other members. An inventory whose
-	// digest is in known comes without its IDs. A node whose version has no reports yields one that is marked Legacy.
+	// digest is in known comes without its IDs.
 	// If seen is the current Version, the node waits some time for a change. The call still fails within three seconds
 	// if the node stops responding.
 	Ownership(ctx context.Context, known []uint64, seen uint64) ([]ownership.Relayed, error)
 	// TestAlert sends a test alert from the node to the selected receivers, and returns their responses. It returns
-	// Conflict (no_receiver) if there is none. A node of release 5060d31 sends to all of its receivers.
+	// Conflict (no_receiver) if there is none.
 	TestAlert(ctx context.Context, test notification.Test) ([]notification.Response, error)
 	// Alerts returns the newest alerts of the rule groups that the node evaluates, and fails if its version has no
 	// router. A snapshot whose digest is in known comes without its alerts.
 	Alerts(ctx context.Context, known []uint64) ([]routing.Snapshot, error)
 	// Outbox returns what the node has of a shard's outbox, also without a replica. The records are those of
-	// Outbox.Read. It needs cluster.Outbox.
+	// Outbox.Read.
 	Outbox(ctx context.Context, id shard.ID, wanted outbox.Range) (outbox.Page, error)
 	// ObserveSenders passes probes to the node's sender.Tracker, and returns a verdict for each.
 	ObserveSenders(ctx context.Context, probes []sender.Probe) ([]sender.Verdict, error)
@@ -121,7 +121,7 @@ func Read[R any](ctx context.Context, from Reader, target reads.Target, op reads
 type ReplicaDigest struct {
 	Index  uint64 // of the entry
 	Digest []byte
-	// Days are those of a DigestByDay, ascending. If there are more than DigestDaysMax, DaysOmitted is set instead.
+	// Days are those of the ContentDigest, ascending. If there are more than DigestDaysMax, DaysOmitted is set instead.
 	Days        []DayDigest
 	DaysOmitted bool
 }

@@ -43,8 +43,6 @@ type NodeReport struct {
 	// Confirmed is the time that an operator has confirmed through this node since its last report, or 0: cut-offs of
 	// retention follow it from now on.
 	Confirmed metric.Timestamp
-	// Setup is a digest of the files that say what the node evaluates and scrapes, or "" without any.
-	Setup string
 }
 
 // Witness counts recent samples that came with timestamps of their clients. Samples older than the retention time say
@@ -131,7 +129,6 @@ type HeardReport struct {
 	// are "" and 0 without a report.
 	Version     string
 	FormatLevel cluster.FormatLevel
-	Setup       string         // as reported
 	Upkeep      cluster.Upkeep // as reported
 	// MakesBackups is false if it is unknown.
 	MakesBackups bool

@@ -82,10 +82,8 @@ func (s *subject) transfer(id shard.ID, index uint64, to *subject) []byte {
 // checkDigest compares the content of a shard on two stores.
 func (s *subject) checkDigest(id shard.ID, other *subject) {
 	s.Helper()
-	for _, kind := range []outbound.DigestKind{outbound.DigestOfSeries, outbound.DigestByDay} {
-		if a, b := s.digest(id, kind), other.digest(id, kind); !equalDigest(a, b) {
-			s.Errorf("digests of kind %d differ: %x of %v, and %x of %v", kind, a.Sum, a.Days, b.Sum, b.Days)
-		}
+	if a, b := s.digest(id), other.digest(id); !equalDigest(a, b) {
+		s.Errorf("the digests differ: %x of %v, and %x of %v", a.Sum, a.Days, b.Sum, b.Days)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/daysum"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -178,22 +177,6 @@ func (c *content) removeReplaced(by sample, o operation) {
 // knows reports whether one of the metrics has a series with samples.
 func (c *content) knows(names []metric.Metric) bool {
 	return slices.ContainsFunc(c.samples, func(s sample) bool { return slices.Contains(names, s.series.Name()) })
-}
-
-// digestOf returns the digest that storage must have for samples.
-func digestOf(samples []sample) [32]byte {
-	bySeries := map[string][]memtable.Point{}
-	for _, s := range samples {
-		bySeries[s.series.Key()] = append(bySeries[s.series.Key()], memtable.Point{At: s.at, Value: s.value})
-	}
-	digest, points := memtable.NewDigest(), memtable.NewPointsDigest()
-	for _, key := range slices.Sorted(maps.Keys(bySeries)) {
-		own := bySeries[key]
-		slices.SortStableFunc(own, func(a, b memtable.Point) int { return cmp.Compare(a.At, b.At) })
-		points.Add(own)
-		digest.Series([]byte(key), points.Sum())
-	}
-	return digest.Sum()
 }
 
 // digestByDay returns the digest by day of samples. It hashes each series and day in one piece, as package daysum

@@ -204,15 +204,15 @@ func (s *subject) checkList(spec metric.ListingSpec, samples []sample, shards ..
 }
 
 // digest pins a shard's content and computes its digest.
-func (s *subject) digest(id shard.ID, kind outbound.DigestKind) outbound.ContentDigest {
+func (s *subject) digest(id shard.ID) outbound.ContentDigest {
 	s.Helper()
 	pinned, err := s.store.PinContent(id)
 	if err != nil {
 		s.Fatalf("PinContent(%d): %v", id, err)
 	}
-	digest, err := pinned(s.ctx, kind)
+	digest, err := pinned(s.ctx)
 	if err != nil {
-		s.Fatalf("digest of kind %d of shard %d: %v", kind, id, err)
+		s.Fatalf("digest of shard %d: %v", id, err)
 	}
 	return digest
 }
@@ -221,14 +221,10 @@ func equalDigest(a, b outbound.ContentDigest) bool {
 	return bytes.Equal(a.Sum, b.Sum) && slices.Equal(a.Days, b.Days)
 }
 
-// checkContent compares both digests of a shard with those of samples.
+// checkContent compares the digest of a shard with that of samples.
 func (s *subject) checkContent(id shard.ID, samples []sample) {
 	s.Helper()
-	sum := digestOf(samples)
-	if got := s.digest(id, outbound.DigestOfSeries); !equalDigest(got, outbound.ContentDigest{Sum: sum[:]}) {
-		s.Fatalf("the digest of shard %d is %x with the days %v, want %x", id, got.Sum, got.Days, sum)
-	}
-	if got, want := s.digest(id, outbound.DigestByDay), digestByDay(samples); !equalDigest(got, want) {
+	if got, want := s.digest(id), digestByDay(samples); !equalDigest(got, want) {
 		s.Fatalf("the digest by day of shard %d is %x of %v, want %x of %v", id, got.Sum, got.Days, want.Sum, want.Days)
 	}
 }

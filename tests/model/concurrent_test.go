@@ -6,16 +6,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 )
 
-// concurrently returns a step of several clients. Until an upgrade has ended, simultaneous imports may count twice.
-func concurrently(step func(*world) error) func(*world) error {
-	return func(w *world) error {
-		if w.isUpgrading() {
-			return errSkip
-		}
-		return step(w)
-	}
-}
-
 // overlapImports imports overlapping files while samples are written and deleted.
 func (w *world) overlapImports() error {
 	s := w.newStage(oracle.Events, hosts, 30)

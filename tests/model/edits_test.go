@@ -14,11 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/oracle"
 )
 
-// mergeLevel is the format level from which there are event IDs, and shards report what a write has changed.
-const mergeLevel = 6
-
-func (w *world) hasMerges() bool { return w.level >= mergeLevel }
-
 // edit is a request whose effect or response depends on the stored samples, and what became of it. Once it is drawn, it
 // does not use the world, so any goroutine can send it.
 type edit struct {
@@ -64,7 +59,7 @@ func (w *world) perform(r reach, e *edit) error {
 	if err := w.change(r, e.attempt); err != nil {
 		return err
 	}
-	if e.unknown > 0 && e.failures == 0 && !mayLoseResponses && w.hasMerges() {
+	if e.unknown > 0 && e.failures == 0 && !mayLoseResponses {
 		return fmt.Errorf("wrong count: %v has lost no response", e)
 	}
 	if e.closed { // The model does not know exactly when a day is closed.
@@ -125,7 +120,7 @@ func (w *world) batch(kind oracle.Kind, m mode, rows []oracle.Sample) *edit {
 	if e.once = w.oneIn(3) || (m == appending && ids < len(rows)); e.once {
 		header = []string{"Idempotency-Key", w.unique("key")}
 	}
-	isMerge := w.hasMerges() && (m == replacing || ids > 0)
+	isMerge := m == replacing || ids > 0
 	e.send = func(ctx context.Context, c *node.Client) (outcome, error) {
 		body, err := send(ctx, c, http.MethodPost, path, oracle.NativeJSON(kind, rows), header...)
 		if o, isRejection := parseRejection(body, len(rows)); isRejection {

@@ -20,11 +20,8 @@ const (
 	idBytesMax = 128
 )
 
-// eventID draws an ID that the run has not used, or "" if the cluster has no IDs yet.
+// eventID draws an ID that the run has not used.
 func (w *world) eventID() string {
-	if !w.hasMerges() {
-		return ""
-	}
 	name := w.unique("order")
 	return pick(w,
 		name,
@@ -97,7 +94,7 @@ func (w *world) deleteEvent() error {
 // readIDs compares the events in a table, which SQL or GET /samples returns.
 func (w *world) readIDs() error {
 	q := w.query([]oracle.Kind{oracle.Events})
-	if !w.hasMerges() || len(w.samples[q.Kind]) == 0 {
+	if len(w.samples[q.Kind]) == 0 {
 		return errSkip
 	}
 	method, path, statement := http.MethodGet, "/samples?format=csv&"+samplesParams(q).Encode(), ""

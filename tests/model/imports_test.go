@@ -33,7 +33,7 @@ func (w *world) importEdited() error {
 // importRounded corrects an event whose time a spreadsheet has rounded. The command must refuse, and store nothing.
 func (w *world) importRounded() error {
 	rounded := oracle.Sample{Host: pick(w, hosts...), At: w.timeIn(w.daysAgo(1), time.Second), ID: w.unique("order")}
-	if !w.hasMerges() || !w.isOpen(oracle.Events, rounded.At) {
+	if !w.isOpen(oracle.Events, rounded.At) {
 		return errSkip
 	}
 	original := rounded
@@ -54,7 +54,7 @@ func (w *world) importRounded() error {
 func (w *world) importRevised() error {
 	stored := slices.DeleteFunc(slices.Clone(w.open(oracle.Events, w.samples[oracle.Events])),
 		func(s oracle.Sample) bool { return s.ID != "" })
-	if !w.hasMerges() || len(stored) == 0 {
+	if len(stored) == 0 {
 		return errSkip
 	}
 	revised := pick(w, stored...)
@@ -76,7 +76,7 @@ func (w *world) importRevised() error {
 // importMoved gives a stored event another host, whose series exists, so that no limit rejects it.
 func (w *world) importMoved() error {
 	stored := w.open(oracle.Events, identified(w.samples[oracle.Events]))
-	if !w.hasMerges() || len(stored) == 0 {
+	if len(stored) == 0 {
 		return errSkip
 	}
 	original := pick(w, stored...)
@@ -154,15 +154,11 @@ func (w *world) nativeImport(kind oracle.Kind, file string, rows []oracle.Sample
 func (w *world) importing(e *edit, rows []oracle.Sample, args ...string) *edit {
 	e.name = fmt.Sprint("import ", e.name, " of ", len(rows))
 	e.rows = cellsOf(rows)
-	isCounted := w.hasMerges() // Earlier releases, which -binary may name, do not print the shards' counts.
 	e.send = func(ctx context.Context, c *node.Client) (outcome, error) {
 		out, failure := output(ctx, c, nodetest.Binary(), append([]string{"import"}, args...)...)
 		atLimit := mentions(failure, "series limit")
-		switch {
-		case failure != nil && len(out) == 0 && (isCounted || !atLimit):
+		if failure != nil && len(out) == 0 {
 			return outcome{}, failure
-		case !isCounted:
-			return outcome{atLimit: atLimit}, nil
 		}
 		o, err := parseSummary(string(out), len(rows))
 		o.atLimit = atLimit

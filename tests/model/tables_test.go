@@ -74,11 +74,11 @@ var operations = []row{
 	{name: "flush", weight: 1, do: (*world).flush},
 	{name: "dashboard-import", weight: 0.5, do: (*world).importDashboard},
 
-	{name: "concurrent-imports", weight: 0.7, do: concurrently((*world).overlapImports)},
-	{name: "concurrent-histories", weight: 0.5, do: concurrently((*world).overlapHistories)},
-	{name: "concurrent-restore", weight: 0.5, do: concurrently((*world).overlapRestore)},
-	{name: "concurrent-limit", weight: 0.5, do: concurrently((*world).overlapAtLimit)},
-	{name: "concurrent-all", weight: 2, do: concurrently((*world).overlapAll), essential: true},
+	{name: "concurrent-imports", weight: 0.7, do: (*world).overlapImports},
+	{name: "concurrent-histories", weight: 0.5, do: (*world).overlapHistories},
+	{name: "concurrent-restore", weight: 0.5, do: (*world).overlapRestore},
+	{name: "concurrent-limit", weight: 0.5, do: (*world).overlapAtLimit},
+	{name: "concurrent-all", weight: 2, do: (*world).overlapAll, essential: true},
 
 	{name: "rules-set", weight: 4, needs: "rules", do: (*world).setRules, essential: true},
 	{name: "rules-remove", weight: 1.5, needs: "rules", do: (*world).removeRules},

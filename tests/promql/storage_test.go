@@ -16,10 +16,8 @@ import (
 	adapter "github.com/raftmetrics/raftmetrics/adapters/promql"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
@@ -65,7 +63,7 @@ func openStore(tb testing.TB) *store {
 func openCaching(tb testing.TB, cacheBytes int64) *store {
 	tb.Helper()
 	files, err := duckdb.New(duckdb.Options{
-		Directory: tb.TempDir(), Cluster: "c", Features: meta.FormatLevel(), CacheBytesMax: cacheBytes,
+		Directory: tb.TempDir(), Cluster: "c", CacheBytesMax: cacheBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -98,7 +96,7 @@ func (s *store) Samples(ctx context.Context, req inbound.SamplesRequest) (rawdat
 
 // Scan implements inbound.Queries with the real cursor.
 func (s *store) Scan(req inbound.ScanRequest) inbound.Cursor {
-	return query.New(s.shards, s, query.NewResultMemory(1<<30, nil), cluster.RecordChunks.Level()).Scan(req)
+	return query.New(s.shards, s, query.NewResultMemory(1<<30, nil)).Scan(req)
 }
 
 // Read implements outbound.Reader for a cursor over known series, which needs no plan and no listing.

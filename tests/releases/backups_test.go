@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
@@ -33,9 +32,7 @@ func (s *server) storeBackups(t *testing.T, c *node.Client, folder string) {
 	if out, err := s.command(t, "backup", "create", "--incremental", directory).CombinedOutput(); err != nil {
 		t.Fatalf("incremental backup: %v\n%s", err, out)
 	}
-	if s.has(t, cluster.SealedFiles) {
-		firstMatch(t, filepath.Join(directory, "*", "files", "*.sealed"))
-	}
+	firstMatch(t, filepath.Join(directory, "*", "files", "*.sealed"))
 	must(t, compressDirectory(filepath.Join(folder, storedIncremental), directory))
 }
 

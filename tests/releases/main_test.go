@@ -1,9 +1,9 @@
-// Package releases replays the requests recorded against earlier releases on the current program, and compares the
+// Package releases replays the requests recorded against the last release on the current program, and compares the
 // responses.
 //
-// testdata has a recording of each release: its binary's responses to the requests then in requests.txt. Whatever a
-// program may have used of such a response must also be in the current one, which may contain more. allowed_test.go
-// lists the differences. testdata/sql has the same for the results of SQL statements: see TestStatements.
+// testdata has the recording: the release's responses to the requests then in requests.txt. Whatever a program may have
+// used of such a response must also be in the current one, which may contain more. allowed_test.go lists the
+// differences. testdata/sql has the same for the results of SQL statements: see TestStatements.
 //
 // tests/testdata/versions has what each release stored, which the current program opens and restores: see TestStored.
 package releases

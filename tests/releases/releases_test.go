@@ -13,13 +13,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
 )
 
-const (
-	requestsFile = "requests.txt"
-	// tokenLine begins a recording. It names the token that the release took without AUTH_TOKEN.
-	tokenLine = "# Without AUTH_TOKEN it takes "
-)
+const requestsFile = "requests.txt"
 
-func load(t *testing.T, name string) (text string, list []exchange) {
+func load(t *testing.T, name string) (list []exchange) {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
@@ -28,54 +24,31 @@ func load(t *testing.T, name string) (text string, list []exchange) {
 	if list, err = parse(string(content)); err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
-	return string(content), list
+	return list
 }
 
-// TestReleases replays all recordings on the current program. With -record it writes a recording instead.
+// TestReleases replays the recording of the last release on the current program. With -record it writes one instead.
 func TestReleases(t *testing.T) {
 	if *record != "" {
 		write(t, *record)
 		return
 	}
-	files, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(files) < 3 {
-		t.Fatalf("recordings %v, %v, want two or more", files, err)
-	}
-	for _, file := range files {
-		name := filepath.Base(file)
-		if name == requestsFile {
-			continue
-		}
-		release := strings.TrimSuffix(name, ".txt")
-		t.Run(release, func(t *testing.T) {
-			skipUnlessAmong(t, release, lastRelease(t))
-			text, recorded := load(t, name)
-			s := start(t)
-			s.token, _, _ = strings.Cut(strings.TrimPrefix(text, tokenLine), "\n")
-			if err := fleet.Await(t.Context(), requestMax, s.hasReported); err != nil {
-				t.Fatal(err)
-			}
-			replayed, err := s.execAll(t.Context(), recorded)
-			if err != nil {
-				t.Fatal(err)
-			}
-			compareAll(t, release, recorded, replayed, allowed)
-		})
-	}
+	recorded, s := load(t, lastRelease(t)+".txt"), start(t)
+	must(t, fleet.Await(t.Context(), requestMax, s.hasReported))
+	replayed, err := s.execAll(t.Context(), recorded)
+	must(t, err)
+	compareAll(t, recorded, replayed, allowed)
 }
 
 // compareAll reports the differences from a recording that are not allowed, and the allowed ones that are missing.
-func compareAll(t *testing.T, release string, recorded, replayed []exchange, allowed []permitted) {
+func compareAll(t *testing.T, recorded, replayed []exchange, allowed []permitted) {
 	t.Helper()
-	unseen := slices.DeleteFunc(slices.Clone(allowed), func(d permitted) bool { return d.release != release })
+	unseen := slices.Clone(allowed)
 	for i, was := range recorded {
 		compare(was.response, replayed[i].response, func(place, difference string) {
-			unseen = slices.DeleteFunc(unseen, func(d permitted) bool {
-				return d.covers(release, was.request, place+" "+difference)
-			})
-			if !slices.ContainsFunc(allowed, func(d permitted) bool {
-				return d.covers(release, was.request, place+" "+difference)
-			}) {
+			covers := func(d permitted) bool { return d.covers(was.request, place+" "+difference) }
+			unseen = slices.DeleteFunc(unseen, covers)
+			if !slices.ContainsFunc(allowed, covers) {
 				t.Errorf("%s\n%s %s", was.request, place, difference)
 			}
 		})
@@ -99,22 +72,17 @@ var errNoReport = errors.New("the node shows no report")
 // write sends everything in requests.txt to two nodes of -binary, and records what their responses have in common.
 func write(t *testing.T, release string) {
 	t.Helper()
-	_, requests := load(t, requestsFile)
+	requests := load(t, requestsFile)
 	var responses [2][]exchange
-	var token string
 	for i := range responses {
 		s := start(t)
 		var err error
-		if token, err = s.findToken(t.Context()); err != nil {
-			t.Fatal(err)
-		}
 		must(t, fleet.Await(t.Context(), requestMax, s.hasReported))
 		if responses[i], err = s.execAll(t.Context(), requests); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var text strings.Builder
-	text.WriteString(tokenLine + token + "\n")
 	for i, e := range responses[0] {
 		first, second := e.response, responses[1][i].response
 		if first.status != second.status {

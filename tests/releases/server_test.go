@@ -30,9 +30,6 @@ const (
 	binaryMark = "base64:"
 )
 
-// publicTokens are what releases took without AUTH_TOKEN.
-var publicTokens = []string{node.Token, "raftmetrics-dev-token"}
-
 // server is a node of the program under test, with its client.
 type server struct {
 	url, token, folder string
@@ -187,14 +184,4 @@ func (s *server) run(ctx context.Context, words []string) (a response, err error
 		a.body = linesOf(string(out))
 	}
 	return a, nil
-}
-
-// findToken finds the public token that the node takes, and uses it.
-func (s *server) findToken(ctx context.Context) (string, error) {
-	for _, s.token = range publicTokens {
-		if a, err := s.exec(ctx, "GET /health"); err != nil || a.status == http.StatusOK {
-			return s.token, err
-		}
-	}
-	return "", fmt.Errorf("the node takes none of the tokens %q", publicTokens)
 }

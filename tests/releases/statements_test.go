@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,27 +20,19 @@ import (
 // httpMark begins a statement for POST /sql.
 const httpMark = "sql> "
 
-// TestStatements compares the values, types and column names of SQL statements with those of the releases in
+// TestStatements compares the values, types and column names of SQL statements with those of the last release, in
 // testdata/sql. With -record it writes a recording instead.
 func TestStatements(t *testing.T) {
 	if *record != "" {
 		recordStatements(t, *record)
 		return
 	}
-	files, err := filepath.Glob("testdata/sql/*.txt")
-	if len(files) == 0 {
-		t.Fatalf("no recordings: %v", err)
+	recorded, s := load(t, "sql/"+lastRelease(t)+".txt"), startWithTables(t)
+	replayed := slices.Clone(recorded)
+	for i := range replayed {
+		replayed[i].response = s.result(t, replayed[i].request)
 	}
-	s := startWithTables(t)
-	for _, file := range files {
-		release := strings.TrimSuffix(filepath.Base(file), ".txt")
-		_, recorded := load(t, "sql/"+release+".txt")
-		replayed := slices.Clone(recorded)
-		for i := range replayed {
-			replayed[i].response = s.result(t, replayed[i].request)
-		}
-		compareAll(t, release, recorded, replayed, allowedResults)
-	}
+	compareAll(t, recorded, replayed, allowedResults)
 }
 
 func recordStatements(t *testing.T, release string) {

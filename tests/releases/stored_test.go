@@ -257,12 +257,6 @@ func (s *server) formatLevel(t *testing.T) int {
 	return view.Level
 }
 
-// has reports whether the server's format level has a feature.
-func (s *server) has(t *testing.T, f cluster.Feature) bool {
-	t.Helper()
-	return s.formatLevel(t) >= int(f.Level())
-}
-
 // succeed sends requests that must succeed.
 func (s *server) succeed(t *testing.T, requests ...string) {
 	t.Helper()
@@ -350,10 +344,7 @@ func store(t *testing.T, folder string) {
 	deps.destination.Status.Store(http.StatusServiceUnavailable)
 	// What this first run flushes is sealed. Later runs leave their samples in the heads.
 	s := startOn(t, data, append(deps.environment, "RAFTMETRICS_TEST_SEAL_BYTES=64")...)
-	if s.has(t, cluster.Outbox) {
-		s.storeBacklog(t, folder)
-	}
-	seals := s.has(t, cluster.SealedFiles)
+	s.storeBacklog(t, folder)
 	var kept []string
 	record := func(request string) {
 		t.Helper()
@@ -402,9 +393,7 @@ func store(t *testing.T, folder string) {
 	s.storeBackups(t, c, folder)
 	s.process.Kill()
 	deps.saveArchive(t, folder)
-	if seals {
-		firstMatch(t, filepath.Join(data, "shards", "*", "*.sealed"))
-	}
+	firstMatch(t, filepath.Join(data, "shards", "*", "*.sealed"))
 	must(t, compressDirectory(filepath.Join(folder, storedData), data))
 }
 

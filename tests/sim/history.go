@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"fmt"
 
@@ -208,21 +209,27 @@ func (w *world) checkSample(op *operation, x *written, times int) {
 	}
 }
 
+// digest returns the digest of the replica's samples.
+func (r *replica) digest() string {
+	pinned, err := r.store.PinContent(r.shard)
+	r.must(err, "pin")
+	digest, err := pinned(context.Background())
+	r.must(err, "digest")
+	return string(digest.Sum)
+}
+
 // checkReplicas compares content and state of a shard's replicas.
 func (w *world) checkReplicas(id int) {
 	replicas := w.replicas(id)
 	first := replicas[0]
-	digest, err := first.store.Digest(first.shard)
-	first.must(err, "digest")
+	digest := first.digest()
 	state, err := first.machine.State(first.shard)
 	first.must(err, "state")
 	for _, r := range replicas[1:] {
 		w.checkSeries(first, r)
-		other, err := r.store.Digest(r.shard)
-		r.must(err, "digest")
 		otherState, err := r.machine.State(r.shard)
 		r.must(err, "state")
-		if digest != other {
+		if digest != r.digest() {
 			w.failf("shard %d: nodes %d and %d hold different samples at index %d",
 				id, first.node.id, r.node.id, state.Index)
 		}
@@ -233,5 +240,5 @@ func (w *world) checkReplicas(id int) {
 		}
 	}
 	w.note(state.Index, uint64(state.LogTime))
-	_, _ = w.trace.Write(digest[:])
+	_, _ = w.trace.Write([]byte(digest))
 }

@@ -128,7 +128,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 			}
 		}
 		return "", false
-	}, states.Dials(nil), states.Gate(cluster.Claims, func() bool { return true }))
+	}, states.Dials(nil))
 	log := zerolog.New(zerolog.NewTestWriter(t))
 	h.transport, err = stream.New(stream.Config{
 		Locate: func(_, replica uint64) (cluster.NodeID, bool) {
@@ -152,7 +152,7 @@ func (h *host) start(t *testing.T, hosts []*host) {
 		return h.peers.Dial(ctx, id, link.Snapshot)
 	})
 	own := outboundmock.NewMockNode(gomock.NewController(t))
-	own.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+	own.EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
 		Return(outbound.ReplicaDigest{Index: uint64(h.node.Incarnation())}, nil).AnyTimes()
 	calls := rpc.NewServer(own, nil, log)
 	sender := stream.NewSnapshotSender(shelf{}, nil, 64<<20)
@@ -220,7 +220,7 @@ func TestNodesTalk(t *testing.T) {
 	exchange(t, a, 1, b, 5)
 	exchange(t, b, 0, a, 6)
 	for _, way := range []struct{ from, to *host }{{a, b}, {b, a}} {
-		digest, err := way.from.peers.Client(way.to.node.ID()).DigestAt(t.Context(), 1, 0, outbound.DigestOfSeries)
+		digest, err := way.from.peers.Client(way.to.node.ID()).DigestAt(t.Context(), 1, 0)
 		if err != nil || digest.Index != uint64(way.to.node.Incarnation()) {
 			t.Errorf("digest=%+v, %v", digest, err)
 		}
@@ -314,7 +314,7 @@ func TestFrozenNodeIsDetectedAndDoesNotBlockOthers(t *testing.T) {
 	connect(t, a, b, c)
 	exchange(t, a, 1, b, 1)
 	call := func(to *host) error {
-		_, err := a.peers.Client(to.node.ID()).DigestAt(t.Context(), 1, 0, outbound.DigestOfSeries)
+		_, err := a.peers.Client(to.node.ID()).DigestAt(t.Context(), 1, 0)
 		return err
 	}
 	if err := call(b); err != nil {

@@ -8,12 +8,8 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 )
-
-var errOldServer = fault.New(fault.Conflict, "upgrade_needed",
-	"the server is older than this program; upgrade it, or import with the program of its version")
 
 // ImportResponse is that of POST /import.
 type ImportResponse struct {
@@ -53,11 +49,7 @@ func (c *Client) Import(ctx context.Context, mode merge.Mode, r Request) (result
 		// For a dry run, retries would only delay the message about an archive that hangs.
 		return IsBusy(err) && isRepeated
 	})
-	switch {
-	case err == nil:
-	case fault.From(err).Code() == "route_not_found":
-		return result, errOldServer
-	default:
+	if err != nil {
 		return result, err
 	}
 	err = json.Unmarshal(text, &result)

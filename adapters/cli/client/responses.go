@@ -21,8 +21,7 @@ func DecodeInto(value any) func(io.Reader) error {
 	}
 }
 
-// Now returns the cluster's time, because this machine's clock may differ. Servers of earlier versions do not report
-// it.
+// Now returns the cluster's time, because this machine's clock may differ.
 func (c *Client) Now(ctx context.Context) (time.Time, error) {
 	var health struct{ Time time.Time }
 	_, err := c.Do(ctx, Request{Path: "/health", Accept: http.StatusServiceUnavailable}, DecodeInto(&health))

@@ -177,7 +177,7 @@ func (s *session) previewRetention(ctx context.Context, policy []byte, keepsAll 
 	switch {
 	case fault.KindOf(err) == fault.Invalid && err != nil:
 		return err
-	case err != nil: // including servers of earlier versions
+	case err != nil:
 		s.notef("The number of samples that would expire is unknown: %v", err)
 	case b.Estimated:
 		s.notef("The size limit deletes the oldest days whenever a node exceeds it, except of metrics that a rule "+

@@ -96,7 +96,7 @@ func fetchAlerts(ctx context.Context, s *session) (response alertsResponse, text
 		return response, nil, fmt.Errorf("read the server's response: %w", err)
 	}
 	routed, err := fetchJSON[[]routedAlert](ctx, s, client.Request{Path: "/api/v2/alerts"})
-	if err != nil && fault.KindOf(err) != fault.NotFound { // release 078e8c6 lacks the route
+	if err != nil {
 		s.warn([]string{"silences, inhibitions and posted alerts are not shown: " + err.Error()})
 	}
 	if !response.merge(routed) {

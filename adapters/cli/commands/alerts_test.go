@@ -50,10 +50,6 @@ func TestSuppressedAndPostedAlerts(t *testing.T) {
 	if _, out, _ := f.run("alerts", "-o", "json"); !strings.Contains(out, `"value":"2","suppressed":["inhibited"]`) {
 		t.Errorf("the JSON does not say that the alert is inhibited: %s", out)
 	}
-	f.results[routed] = `404 {"error":{"code":"not_found","message":"there is no such route"}}`
-	if code, _, errs := f.run("alerts"); code != 3 || strings.Contains(errs, "not shown") {
-		t.Errorf("with a server without the route: exit code %d, %q; want 3 and no warning", code, errs)
-	}
 	f.results[routed] = `422 "no quorum"`
 	f.expect("alerts", 3, "posted alerts are not shown", ofRules, routed)
 }

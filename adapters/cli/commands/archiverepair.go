@@ -145,8 +145,6 @@ func (c archiveChange) run(ctx context.Context, s *session) error {
 	}
 	preview, err := fetchJSON[archivePreview](ctx, s, c.previewRequest())
 	switch {
-	case fault.KindOf(err) == fault.Invalid && strings.Contains(err.Error(), "dry_run"):
-		s.notef("This node runs an earlier release, which takes over no days that only the store has.")
 	case err != nil:
 		return err
 	case len(preview.Affected) == 0:

@@ -549,10 +549,6 @@ func TestExport(t *testing.T) {
 	f.expect("export nosuch", 1, `no metric is called "nosuch"`, "GET /series?list=metrics&metric=nosuch")
 	const recent = "GET /series?from=-1h&limit=100000&list=metrics"
 	f.expect("export --all --since 1h", 0, "", recent)
-	f.results["GET /series"] = `400 {"error":{"code":"invalid_argument","message":"unknown parameter"}}`
-	if f.run("export", "--all", "--since", "1h"); len(f.requests) != 2 || strings.Contains(f.requests[1], "from") {
-		t.Errorf("requested %q, want a second listing without a start", f.requests)
-	}
 }
 
 // TestExportPaginates exports more samples and metrics than fit into one response.

@@ -86,10 +86,6 @@ func (s *session) exportDashboard(ctx context.Context, name string, format dashb
 	for _, chart := range charts {
 		fields, _ := chart.(map[string]any)
 		query, _ := fields["questions"].(string)
-		if query == "" { // a placeholder for older releases
-			return nil, errors.New("the server's release cannot read this dashboard; export it from a newer node")
-		}
-		delete(fields, "version") // the dashboard has it, too
 		if parameters, ok := chartparams.Decode(query); ok && format.readable {
 			fields["parameters"] = parameters
 			delete(fields, "questions")

@@ -117,11 +117,8 @@ func (s *session) importDashboard(ctx context.Context, path string) (importedDas
 	if err == nil {
 		return imported, nil
 	}
-	switch fault.From(err).Code() {
-	case "dashboard_exists":
+	if fault.From(err).Code() == "dashboard_exists" {
 		err = fmt.Errorf("%w (--name or --replace)", err)
-	case "method_not_allowed":
-		err = errors.New("the server's release cannot import dashboards; upgrade it")
 	}
 	return imported, err
 }

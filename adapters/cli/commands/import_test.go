@@ -199,7 +199,6 @@ func TestImportReportsTheResponse(t *testing.T) {
 	f(0, "stored 1 sample of m in 1 series; 1 may have been stored already", []int{503, 200}, `{"present":1}`)
 	f(1, "not stored: 1 sample; first error: too many", []int{200},
 		`{"stored":0,"rejected":1,"rejection":{"code":"series_limit","message":"too many"}}`)
-	f(1, "upgrade it", []int{404}, `{"error":{"code":"route_not_found"}}`)
 }
 
 func TestDryRunKnowsClosedDays(t *testing.T) {

@@ -28,8 +28,8 @@ func (s *session) importHistory(ctx context.Context, paths []string, o *importOp
 		if d.FromMillis, d.ToMillis, err = s.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
 			return err
 		}
-		if d.FromMillis > d.ToMillis { // Releases have accepted it.
-			s.notef("--from is after --to, so no sample is imported")
+		if d.FromMillis > d.ToMillis {
+			return fault.Field("--from", "is after --to", "an earlier time")
 		}
 		result, err := importer.Import(ctx, d)
 		if err != nil {

@@ -41,15 +41,10 @@ func (s *session) metricNamesFrom(ctx context.Context, from string) ([]string, e
 	return found.Metrics, err
 }
 
-// listFrom adds a start, unless it is empty, to a listing. Servers of earlier releases list all time instead.
+// listFrom adds a start, unless it is empty, to a listing.
 func (s *session) listFrom(ctx context.Context, query url.Values, from string) (listing, error) {
 	if from != "" {
 		query.Set("from", from)
-		found, err := fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
-		if fault.KindOf(err) != fault.Invalid {
-			return found, err
-		}
-		query.Del("from")
 	}
 	return fetchJSON[listing](ctx, s, client.Request{Path: "/series", Query: query})
 }

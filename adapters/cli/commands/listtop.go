@@ -40,7 +40,7 @@ func (o *listOptions) listTop(ctx context.Context, s *session, what string) erro
 		Tags []struct {
 			Key      string `json:"tag"`
 			PerShard int    `json:"values_per_shard"`
-			Values   int    `json:"values"` // Release 078e8c6 does not count them.
+			Values   int    `json:"values"`
 			Exact    bool   `json:"exact"`
 		} `json:"tags"`
 	}
@@ -48,10 +48,9 @@ func (o *listOptions) listTop(ctx context.Context, s *session, what string) erro
 		if what == "tags" {
 			t := &show.Table{Columns: []string{"tag", "values_per_shard", "values"}}
 			for _, tag := range r.Tags {
-				values := cmp.Or(tag.Values, tag.PerShard)
-				t.Add(tag.Key, tag.PerShard, values)
+				t.Add(tag.Key, tag.PerShard, tag.Values)
 				if !tag.Exact {
-					s.notef("The tag %q has at least %d values.", tag.Key, values)
+					s.notef("The tag %q has at least %d values.", tag.Key, tag.Values)
 				}
 			}
 			return t

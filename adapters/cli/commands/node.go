@@ -192,7 +192,7 @@ func (s *session) noteDaysOverSize(ctx context.Context, node string) {
 	b, err := fetchJSON[backlogResponse](ctx, s,
 		client.Request{Path: "/cluster/retention/confirm", Query: url.Values{"without": {node}}})
 	switch {
-	case err != nil: // including servers of earlier versions, which do not keep them
+	case err != nil:
 		s.notef("The days that no longer fit the size limit are unknown: %v", err)
 	case b.OverSize != nil:
 		s.notef("By an estimate, the days from %s to %s no longer fit the size limit. %s",

@@ -124,7 +124,6 @@ func TestCommitsWaitForLeaders(t *testing.T) {
 		}
 		f(fault.New(fault.Unavailable, "no_leader", ""), 50, true)
 		f(fault.New(fault.Unavailable, "no_leader", ""), 1000, false)
-		f(fault.New(fault.Unavailable, "format_level", ""), 1, false)
 		f(fault.New(fault.DiskFull, "disk_full", ""), 1, false)
 	})
 }

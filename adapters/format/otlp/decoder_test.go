@@ -44,7 +44,7 @@ const exported = `{"resourceMetrics":[{
   {"name":"size","unit":"By","exponentialHistogram":{"aggregationTemporality":2,"dataPoints":[
    {"count":"4","sum":9,"scale":1,"zeroCount":"1","positive":{"offset":2,"bucketCounts":["1","0","2"]},"timeUnixNano":"2000000000"}]}},
   {"name":"wait","summary":{"dataPoints":[{"count":"2","sum":3,"quantileValues":[{"quantile":0.5,"value":1}],"timeUnixNano":"2000000000"}]}},
-  {"name":"changes","sum":{"aggregationTemporality":1,"isMonotonic":true,"dataPoints":[{"asInt":"1","timeUnixNano":"2000000000"}]}}
+  {"name":"changes","sum":{"aggregationTemporality":0,"isMonotonic":true,"dataPoints":[{"asInt":"1","timeUnixNano":"2000000000"}]}}
  ]}]}]}`
 
 // fixture is a decoder whose float samples are captured.
@@ -91,7 +91,7 @@ func TestMetricsAreTranslated(t *testing.T) {
 	err := fx.decode([]byte(exported), true)
 	rejected, reason := fx.batch.Rejected()
 	if err != nil || fx.batch.RejectedUnits() != 1 || rejected != (appender.Counts{1}) ||
-		!strings.Contains(fmt.Sprint(reason), "cumulative") {
+		!strings.Contains(fmt.Sprint(reason), "temporality") {
 		t.Fatalf("%v; lost %d, rejected %v: %v", err, fx.batch.RejectedUnits(), rejected, reason)
 	}
 	const of = `instance="i-1",job="eu/shop"`

@@ -1,17 +1,13 @@
 package otlp_test
 
 import (
-	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/prometheus/config"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
-	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -27,7 +23,7 @@ const (
 func TestDistinctDeltasHaveDistinctIDs(t *testing.T) {
 	t.Parallel()
 	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 	first := ofHost("h1", oneDelta)
 	f := func(from, to string, want int) {
 		t.Helper()
@@ -53,57 +49,11 @@ func TestDistinctDeltasHaveDistinctIDs(t *testing.T) {
 	f(`"metrics"`, `"scope":{"name":"other"},"metrics"`, 2)
 }
 
-func TestDeltaHistogramsAddUp(t *testing.T) {
-	t.Parallel()
-	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
-	var resources []string
-	for scale := range 20 {
-		resources = append(resources, ofHost("a", fmt.Sprintf(`"exponentialHistogram":{"aggregationTemporality":1,`+
-			`"dataPoints":[{"count":1,"sum":1,"scale":%d,"positive":{"bucketCounts":[1]},%s}]}`, scale, deltaTimes)))
-	}
-	if err := fx.decode(requestOf(resources...), true); err != nil {
-		t.Fatal(err)
-	}
-	var sum, one []float64
-	for _, value := range fx.others[deltaSeries] {
-		switch {
-		case !metric.IsPendingDelta(value):
-			one = append(one, value)
-			continue
-		case sum == nil:
-			sum = one
-		default:
-			sum, _ = appender.AddDeltas(2000, sum, one)
-		}
-		one = nil
-	}
-	var data []byte
-	for _, value := range sum[1:] {
-		data = metric.AppendPayloadPart(data, value, metric.PayloadLen(sum[0]))
-	}
-	if h, _ := payload.DecodeHistogram(data); h.GetCountFloat() != 20 || h.Sum != 20 || h.StartTimestamp != 1000 {
-		t.Errorf("%v, want 20 observations since 1000", h)
-	}
-	if _, ok := appender.AddDeltas(2000, sum, []float64{1}); ok {
-		t.Error("a number was added to a histogram")
-	}
-}
-
-func TestSumOfDeltasHasTheLongerInterval(t *testing.T) {
-	t.Parallel()
-	got, _ := appender.AddDeltas(2000, payload.AppendDelta(nil, 1, 0), payload.AppendDelta(nil, 2, 700))
-	sameBits := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
-	if !slices.EqualFunc(got, payload.AppendDelta(nil, 3, 700), sameBits) {
-		t.Errorf("%v, want 3 in 700 ms", got)
-	}
-}
-
 // TestDeltaIDsAreStable pins the hash, by which later versions must recognize retries of stored deltas.
 func TestDeltaIDsAreStable(t *testing.T) {
 	t.Parallel()
 	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 	if err := fx.decode(requestOf(ofHost("a", oneDelta)), true); err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +70,7 @@ func TestDeltasThatDifferInInvalidTextAreNoRetries(t *testing.T) {
 	f := func(want int, requests ...[]string) {
 		t.Helper()
 		fx := newFixture(t)
-		fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+		fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 		ids := map[metric.DeltaID]bool{}
 		for _, resources := range slices.Repeat(requests, 2) {
 			if err := fx.decode(requestOf(resources...), true); err != nil {

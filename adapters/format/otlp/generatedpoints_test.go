@@ -9,10 +9,7 @@ import (
 )
 
 func (g *generator) metric() *metrics.Metric {
-	const (
-		delta      = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_DELTA
-		cumulative = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
-	)
+	const cumulative = metrics.AggregationTemporality_AGGREGATION_TEMPORALITY_CUMULATIVE
 	m := &metrics.Metric{
 		Name: pick(g, "http.server.duration", "9lives", "a b", "é", "_x", "total", "x_total", "request.count.", "ratio",
 			"a__b", "memory.bytes",
@@ -24,7 +21,7 @@ func (g *generator) metric() *metrics.Metric {
 	if g.unescaped && m.GetName() == "" {
 		m.Name = "named"
 	}
-	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, delta, 0)
+	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, 0) // Prometheus stores deltas in another way.
 	switch g.IntN(6) {
 	case 0:
 		m.Data = &metrics.Metric_Gauge{Gauge: &metrics.Gauge{DataPoints: several(g, 4, g.numberPoint)}}

@@ -88,7 +88,7 @@ func TestMutatedBodies(t *testing.T) {
 	}
 	pieces := []string{"\xff\xff\xff\xff\x07", "\xff\x7f", "\x00", "\x01", "9", "-", `\ud800`, `\`, "[", "e9"}
 	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 	for _, valid := range [][]byte{binary, []byte(exported)} {
 		accepted := 0
 		for range mutations {

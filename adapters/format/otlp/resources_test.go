@@ -86,7 +86,7 @@ func TestGaugesOfOneMillisecondAreAllKept(t *testing.T) {
 func TestEqualDeltasOfStatsDAreDistinct(t *testing.T) {
 	t.Parallel()
 	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 	f := func(scope string, want int) {
 		t.Helper()
 		socket := `{"scopeMetrics":[{"scope":{"name":"` + scope + `"},"metrics":[{"name":"m","sum":{` +
@@ -112,7 +112,7 @@ func TestEqualDeltasOfStatsDAreDistinct(t *testing.T) {
 func TestDeltasAreStoredAsTheyCome(t *testing.T) {
 	t.Parallel()
 	fx := newFixture(t)
-	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true})
+	fx.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig})
 	const times = `"startTimeUnixNano":"1000000000","timeUnixNano":"2000000000"`
 	err := fx.decode(requestOf(
 		ofHost("a", `"sum":{"aggregationTemporality":1,"isMonotonic":true,"dataPoints":[`+

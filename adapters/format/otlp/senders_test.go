@@ -39,7 +39,7 @@ func newSite(t *testing.T) *site {
 		func(context.Context, []metric.Series, metric.Interval) (map[string]bool, error) {
 			return s.stored, nil
 		})
-	s.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Deltas: true, Senders: senders})
+	s.decoder.Configure(otlp.Options{Translation: config.DefaultOTLPConfig, Senders: senders})
 	return s
 }
 

@@ -55,15 +55,6 @@ func (c Counter) Top(ctx context.Context, of metric.ListingSpec) (tags []Tag, tr
 	return tags, truncated, nil
 }
 
-// TopPerShard returns the of.Limit tags with the most values in one shard, in that order. It counts the values of the
-// first TagsMax in all shards.
-func (c Counter) TopPerShard(ctx context.Context, of metric.ListingSpec) (tags []Tag, truncated bool, err error) {
-	if tags, truncated, err = c.keys(ctx, of); err != nil {
-		return nil, false, err
-	}
-	return tags, truncated, c.countAll(ctx, of, tags[:min(len(tags), TagsMax)])
-}
-
 // keys returns of.Limit tags, with lower bounds for their values.
 func (c Counter) keys(ctx context.Context, of metric.ListingSpec) (tags []Tag, truncated bool, err error) {
 	of.Kind = metric.ListTagKeys

@@ -25,7 +25,7 @@ const DryRun = "dry_run"
 const headerDeleted = "X-RaftMetrics-Deleted"
 
 const warningUnrecorded = "the cluster has no room to remember this deletion for detached archives; repeat it if " +
-	"you attach one again. Below format level 6 this also affects reopened days; repeat it after the upgrade"
+	"you attach one again"
 
 const warningNamesUnknown = "without a metric name, this deletion can miss metrics in an archive that is detached " +
 	"or being adopted; name each metric, or repeat the deletion after the adoption"

@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // Config configures an API. All fields but Series are required.
@@ -32,7 +31,6 @@ type Config struct {
 type Ports struct {
 	Recorder inbound.Recorder
 	Senders  inbound.Senders
-	Features outbound.Features
 	Now      func() time.Time
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -20,8 +19,8 @@ import (
 )
 
 const (
-	// HeaderSkipped reports the string fields that a write skipped and, below format level 5, the samples that share a
-	// microsecond with a later one. It is sent with this capitalization, not Go's canonical one.
+	// HeaderSkipped reports the string fields that a write skipped. It is sent with this capitalization, not Go's
+	// canonical one.
 	HeaderSkipped = "X-RaftMetrics-Skipped"
 	// skippedBytesMax bounds that header's value.
 	skippedBytesMax = 512
@@ -83,8 +82,6 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	if skipped.Fields > 0 {
 		a.config.Skipped(skipped.Fields)
-	}
-	if skipped.Fields+skipped.Collisions > 0 {
 		x.Header()[HeaderSkipped] = []string{formatSkipped(skipped)}
 	}
 	if err == nil {
@@ -153,9 +150,8 @@ func (a *API) readLines(
 			return req, skipped, err
 		}
 	}
-	if skipped.Collisions > 0 && a.ports.Features.Enabled(cluster.KeepTies) {
+	if skipped.Collisions > 0 {
 		req.Rule = write.KeepTies
-		skipped.Collisions = 0
 		if req.Observations, err = decoder.KeepCollisions(now); err != nil {
 			return req, skipped, err
 		}
@@ -170,17 +166,13 @@ func (a *API) readLines(
 // is valid in a header.
 func formatSkipped(skipped lineprotocol.Skipped) string {
 	var b strings.Builder
-	var cause string
-	if skipped.Collisions > 0 {
-		cause = "; same-microsecond=" + strconv.Itoa(skipped.Collisions)
-	}
-	b.WriteString(strconv.Itoa(skipped.Fields + skipped.Collisions))
+	b.WriteString(strconv.Itoa(skipped.Fields))
 	for i, name := range skipped.Names {
 		escaped := url.PathEscape(name)
-		if b.Len()+len(escaped)+len(cause) > skippedBytesMax-len("; …") {
+		if b.Len()+len(escaped) > skippedBytesMax-len("; …") {
 			break
 		}
 		b.WriteString([]string{"; ", ", "}[min(i, 1)] + escaped)
 	}
-	return b.String() + cause
+	return b.String()
 }

@@ -193,8 +193,9 @@ func (a *API) names(p params.Params) (n promql.Names, err error) {
 	if n.Start, err = parseBound(p, "start", time.Time{}); err != nil {
 		return n, err
 	}
-	// An invalid end means unbounded, because earlier releases accepted any value.
-	n.End, _ = parseBound(p, "end", time.Time{})
+	if n.End, err = parseBound(p, "end", time.Time{}); err != nil {
+		return n, err
+	}
 	n.Requirement, err = p.Requirement()
 	return n, err
 }

@@ -38,7 +38,7 @@ func Check(name string, text []byte, expressions parser.Parser) error {
 	return nil
 }
 
-// isStorable reports whether a group's name can be a label value of its state at every format level.
+// isStorable reports whether a group's name can be a label value of its state, with room for the labels of alerts.
 func isStorable(group string) bool {
 	name, errName := metric.New(rule.JournalName)
 	tags, errTags := metric.NewTags([]metric.Tag{{Key: "group", Value: group}})

@@ -93,8 +93,8 @@ type Config struct {
 	Limits   Limits
 	// RetainedBytesMax bounds the entries that stay in the logs of all shards, once storage has them on disk, for
 	// replicas that are absent or catching up. Each shard gets an equal part. For a replica that catches up by a
-	// snapshot, the bound is at least the size of that snapshot. It must not block. Nil means 0.
-	RetainedBytesMax func() uint64
+	// snapshot, the bound is at least the size of that snapshot.
+	RetainedBytesMax uint64
 	// DiskShort reports, at once, whether the disk has no room for such entries. Nil means never.
 	DiskShort func() bool
 	// Impaired reports, without blocking, whether a replica's node has a failed disk or hangs. Nil means never.
@@ -154,9 +154,6 @@ func (c *Config) validate() error {
 	}
 	if c.TailLost == nil {
 		c.TailLost = func(GroupID) {}
-	}
-	if c.RetainedBytesMax == nil {
-		c.RetainedBytesMax = func() uint64 { return 0 }
 	}
 	if c.OutOfMemory == nil {
 		c.OutOfMemory = func() bool { return false }

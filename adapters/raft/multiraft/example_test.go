@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -30,7 +29,7 @@ func (c *counter) Apply(_ context.Context, _ shard.ID, entries []inbound.Entry) 
 // A single node replicates a command of shard 0 through a log in memory.
 func Example() {
 	log, err := raftlog.Open(raftlog.Options{
-		Dir: "log", FS: vfs.NewMem(), Features: meta.FormatLevel(), Fatal: func(err error) { panic(err) },
+		Dir: "log", FS: vfs.NewMem(), Fatal: func(err error) { panic(err) },
 	})
 	if err != nil {
 		panic(err)

@@ -212,7 +212,7 @@ func (n *Node) retentionBudget(id GroupID) uint64 {
 	if set.byID[MetaGroup] != nil {
 		shards--
 	}
-	return n.cfg.RetainedBytesMax() / uint64(max(1, shards))
+	return n.cfg.RetainedBytesMax / uint64(max(1, shards))
 }
 
 // shardOf returns the shard of a Raft group, which must not be the meta group.

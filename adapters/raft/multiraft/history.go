@@ -105,7 +105,7 @@ func (r *Replica) contradictsCommitted(m *raftpb.Message) bool {
 	return offeredHistory(m).Contradicts(r.view.historyUpTo(min(r.commit, r.readableIndex())))
 }
 
-// offeredHistory reads what announceHistory added. Earlier releases add nothing.
+// offeredHistory reads what announceHistory added.
 func offeredHistory(offer *raftpb.Message) shard.History {
 	history, _ := ParseHistory(offer.GetContext()) // Without one, there is nothing to compare.
 	return history

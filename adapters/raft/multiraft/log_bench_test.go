@@ -15,7 +15,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -55,7 +54,7 @@ func withDisk(b *testing.B, observer multiraft.Observer, do func(*multiraft.Node
 	b.Helper()
 	log, err := raftlog.Open(raftlog.Options{
 		Dir: filepath.Join(b.TempDir(), "log"), FS: raftlog.PrivateFS(), Log: zerolog.Nop(),
-		Features: meta.FormatLevel(), Fatal: func(err error) { panic(err) },
+		Fatal: func(err error) { panic(err) },
 	})
 	if err != nil {
 		b.Fatal(err)

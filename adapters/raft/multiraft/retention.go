@@ -61,7 +61,7 @@ func (r *Replica) announceNeeded(heartbeat *raftpb.Message) {
 	heartbeat.Index = new(r.retention.needed)
 }
 
-// learnNeeded reads what announceNeeded added. Leaders of earlier releases add nothing.
+// learnNeeded reads what announceNeeded added.
 func (r *Replica) learnNeeded(heartbeat *raftpb.Message) {
 	switch {
 	case heartbeat.GetTerm() < r.term:

@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 // workload appends incompressible entries to all Raft groups in turn. Each group is truncated whenever the store has
@@ -25,12 +24,12 @@ type workload struct {
 }
 
 // run returns the bytes written to files for each byte of entries, and the largest size of the store.
-func (w workload) run(tb testing.TB, level cluster.FormatLevel) (amplification float64, diskBytesMax uint64) {
+func (w workload) run(tb testing.TB) (amplification float64, diskBytesMax uint64) {
 	tb.Helper()
 	files := &countingFS{FS: vfs.NewMem()}
 	s, err := Open(Options{
 		Dir: "log", FS: files, Log: zerolog.Nop(), Fatal: func(err error) { tb.Error(err) },
-		MemtableBytes: w.memtableBytes, Features: level,
+		MemtableBytes: w.memtableBytes,
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -109,29 +108,26 @@ func (f countingFile) Write(p []byte) (int, error) {
 func TestEntriesAreWrittenAboutTwice(t *testing.T) {
 	t.Parallel()
 	w := workload{groups: 8, entryBytes: 4 << 10, periodBytes: 16 << 20, totalBytes: 40 << 20, memtableBytes: 512 << 10}
-	amplification, diskBytes := w.run(t, cluster.LogBlobs.Level())
+	amplification, diskBytes := w.run(t)
 	if amplification > 2.5 || diskBytes > 2*uint64(w.periodBytes) {
 		t.Errorf("entries were written %.1f times and took up to %d MiB, want at most 2.5 times and %d MiB",
 			amplification, diskBytes>>20, 2*w.periodBytes>>20)
 	}
 }
 
-// BenchmarkWriteAmplification compares the format with blob files to the one before it.
 func BenchmarkWriteAmplification(b *testing.B) {
 	for _, entryBytes := range []int{512, 4 << 10} {
-		for _, level := range []cluster.FormatLevel{cluster.LogBlobs.Level() - 1, cluster.LogBlobs.Level()} {
-			b.Run(fmt.Sprintf("entry=%d/level=%d", entryBytes, level), func(b *testing.B) {
-				w := workload{
-					groups: 8, entryBytes: entryBytes, periodBytes: 256 << 20, totalBytes: 512 << 20,
-					memtableBytes: memtableBytesDefault,
-				}
-				b.SetBytes(int64(w.totalBytes))
-				for b.Loop() {
-					amplification, diskBytes := w.run(b, level)
-					b.ReportMetric(amplification, "written/byte")
-					b.ReportMetric(float64(diskBytes>>20), "disk-MiB")
-				}
-			})
-		}
+		b.Run(fmt.Sprintf("entry=%d", entryBytes), func(b *testing.B) {
+			w := workload{
+				groups: 8, entryBytes: entryBytes, periodBytes: 256 << 20, totalBytes: 512 << 20,
+				memtableBytes: memtableBytesDefault,
+			}
+			b.SetBytes(int64(w.totalBytes))
+			for b.Loop() {
+				amplification, diskBytes := w.run(b)
+				b.ReportMetric(amplification, "written/byte")
+				b.ReportMetric(float64(diskBytes>>20), "disk-MiB")
+			}
+		})
 	}
 }

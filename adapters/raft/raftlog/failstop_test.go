@@ -10,7 +10,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -57,7 +56,6 @@ func TestFailedChangesLoseNothing(t *testing.T) {
 func appendUntilFailure(t *testing.T, files vfs.FS) (last uint64, err error) {
 	t.Helper()
 	o := options(t, files)
-	o.Features = cluster.LogBlobs.Level()
 	o.Fatal = func(error) {}
 	store, err := raftlog.Open(o)
 	if err != nil {

@@ -15,9 +15,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/property"
 )
 
@@ -162,18 +159,9 @@ type fataler interface {
 	Fatalf(format string, args ...any)
 }
 
-// open opens the store in /node/log of fs; the memtable is small, so that tables are written too.
 func open(t fataler, fs vfs.FS) *raftlog.Store {
 	t.Helper()
-	return openAt(t, fs, meta.FormatLevel())
-}
-
-// openAt is open at a format level.
-func openAt(t fataler, fs vfs.FS, level outbound.Features) *raftlog.Store {
-	t.Helper()
-	o := options(t, fs)
-	o.Features = level
-	store, err := raftlog.Open(o)
+	store, err := raftlog.Open(options(t, fs))
 	if err != nil {
 		t.Fatalf("open: %v", err)
 	}
@@ -182,7 +170,7 @@ func openAt(t fataler, fs vfs.FS, level outbound.Features) *raftlog.Store {
 
 func options(t fataler, fs vfs.FS) raftlog.Options {
 	return raftlog.Options{
-		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10, Features: meta.FormatLevel(),
+		Dir: "/node/log", FS: fs, Log: zerolog.Nop(), MemtableBytes: 64 << 10,
 		Fatal: func(err error) { t.Fatalf("fatal: %v", err) },
 	}
 }
@@ -208,12 +196,12 @@ func newFS(t fataler) *vfs.MemFS {
 	return fs
 }
 
-// TestModel writes, reopens, cuts the power and raises the format level at random, and compares with the model.
+// TestModel writes, reopens and cuts the power at random, and compares with the model.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	property.Check(t, func(rt *rapid.T) {
-		fs, level := newFS(rt), cluster.LogBlobs.Level()-1
-		store := openAt(rt, fs, &level)
+		fs := newFS(rt)
+		store := open(rt, fs)
 		defer func() { _ = store.Close() }() // whichever is open at the end
 		m := model{}
 		for range rapid.IntRange(1, 20).Draw(rt, "steps") {
@@ -225,7 +213,7 @@ func TestModel(t *testing.T) {
 				if err := store.Close(); err != nil {
 					rt.Fatalf("close: %v", err)
 				}
-				store = openAt(rt, fs, &level)
+				store = open(rt, fs)
 			case 1:
 				crashed := fs.CrashClone(vfs.CrashCloneCfg{
 					UnsyncedDataPercent: rapid.IntRange(0, 100).Draw(rt, "unsynced"),
@@ -234,9 +222,7 @@ func TestModel(t *testing.T) {
 				if err := store.Close(); err != nil {
 					rt.Fatalf("close: %v", err)
 				}
-				fs, store = crashed, openAt(rt, crashed, &level)
-			case 2:
-				level = cluster.LogBlobs.Level()
+				fs, store = crashed, open(rt, crashed)
 			}
 		}
 		if d := differ(store, m); d != "" {
@@ -257,8 +243,7 @@ func TestCrashWhileWriting(t *testing.T) {
 			UnsyncedDataPercent: rapid.IntRange(0, 100).Draw(rt, "unsynced"),
 			RNG:                 rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)),
 		}
-		store := openAt(rt, cut,
-			cluster.LogBlobs.Level()-cluster.FormatLevel(rapid.IntRange(0, 1).Draw(rt, "levels below")))
+		store := open(rt, cut)
 		before, after := model{}, model{}
 		for cut.image() == nil {
 			before = after.clone()

@@ -18,7 +18,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
@@ -33,7 +32,7 @@ func TestSmallNodeKeepsLogSmall(t *testing.T) {
 	s, err := Open(Options{
 		Dir: dir, FS: files, Log: zerolog.Nop(), Fatal: func(err error) {
 			t.Error(err)
-		}, Features: meta.FormatLevel(),
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +139,7 @@ func diskUse(t *testing.T, dir string) (bytes int64, files string) {
 // time.
 func TestIdleStoreDoesNotPoll(t *testing.T) {
 	s, err := Open(Options{
-		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Features: meta.FormatLevel(),
+		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(),
 		Fatal: func(err error) { t.Error(err) },
 	})
 	if err != nil {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -247,7 +246,7 @@ func BenchmarkWrite(b *testing.B) {
 			const groups = 16
 			store, err := raftlog.Open(raftlog.Options{
 				Dir: filepath.Join(b.TempDir(), "log"), FS: raftlog.PrivateFS(), Log: zerolog.Nop(),
-				Fatal: func(err error) { b.Errorf("fatal: %v", err) }, Features: meta.FormatLevel(),
+				Fatal: func(err error) { b.Errorf("fatal: %v", err) },
 			})
 			if err != nil {
 				b.Fatalf("open: %v", err)

@@ -15,7 +15,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/datadir"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -259,7 +258,7 @@ func TestLostLog(t *testing.T) {
 
 func TestOpenLogDetectsLostLog(t *testing.T) {
 	options := raftlog.Options{
-		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Features: meta.FormatLevel(),
+		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(),
 		Fatal: func(err error) { t.Error(err) },
 	}
 	if _, err := OpenLog(options, true); !errors.Is(err, ErrLogLost) {

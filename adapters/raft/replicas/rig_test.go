@@ -15,7 +15,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/system"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -37,7 +36,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	log, err := OpenLog(raftlog.Options{
-		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(), Features: meta.FormatLevel(),
+		Dir: "log", FS: vfs.NewMem(), Log: zerolog.Nop(),
 		Fatal: func(err error) { t.Error(err) },
 	}, false)
 	if err != nil {

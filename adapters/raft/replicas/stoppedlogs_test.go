@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/raft/multiraft"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/raftlog"
 	"github.com/raftmetrics/raftmetrics/adapters/raft/replicas"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -20,7 +19,6 @@ func TestStoppedLogs(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "log")
 	store, err := raftlog.Open(raftlog.Options{
 		Dir: folder, FS: raftlog.PrivateFS(), Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) },
-		Features: meta.FormatLevel(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -116,10 +116,8 @@ func TestAnotherReleaseIsNamed(t *testing.T) {
 	address := h.Listener.Addr().String()
 	_, err := d.Dial(t.Context(), address, node(t, "server", 1).ID(), link.Raft)
 	wantReason(t, err, link.WrongVersion)
-	if want := address +
-		" runs the earlier release 301cb36: stop all nodes, then start all with this one"; !strings.Contains(
-		err.Error(), want,
-	) {
+	want := address + " runs another release, which speaks raftmetrics-link/1: stop all nodes"
+	if !strings.Contains(err.Error(), want) {
 		t.Errorf("err=%v, want that %s", err, want)
 	}
 }

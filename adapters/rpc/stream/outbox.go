@@ -19,8 +19,7 @@ import (
 //	ProposalFailure  number | workerpb.Fault
 //	Alive            empty
 const (
-	// moreFollows is set in the number of a Propose frame if the next frame belongs to the same write. Nodes of release
-	// 03c388b never reach such numbers, and echo them like any others.
+	// moreFollows is set in the number of a Propose frame if the next frame belongs to the same write.
 	moreFollows = 1 << 62
 	// batchCommandsMax bounds the commands that the server proposes as one batch.
 	batchCommandsMax = 64

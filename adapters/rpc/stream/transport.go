@@ -32,8 +32,7 @@ const (
 	// SenderSilenceMax is how long the receiver waits for any bytes.
 	SenderSilenceMax = keepAliveInterval + PeerSilenceMax
 
-	// keepAliveInterval is the time between the empty frames of an idle connection. Receivers up to release e503ac19
-	// wait only for PeerSilenceMax.
+	// keepAliveInterval is the time between the empty frames of an idle connection.
 	keepAliveInterval = 2 * time.Second
 	// pingInterval ends between two beats, so that the heartbeats before it take the ping along.
 	pingInterval = time.Second + beat.Interval/2

@@ -88,10 +88,9 @@ type WorkerClient interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
 	Samples(context.Context, *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error)
-	// PlanPage estimates where a page of samples ends. Release b49fa00 does not implement it.
+	// PlanPage estimates where a page of samples ends.
 	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
-	// Release 03c388b does not support every function; callers then fall back to Samples.
 	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
 	// Latest returns the latest sample of a metric in shards that have a replica on the called node.
 	Latest(context.Context, *LatestRequest) (*LatestResponse, error)
@@ -111,23 +110,23 @@ type WorkerClient interface {
 	Digest(context.Context, *DigestRequest) (*DigestResponse, error)
 	// Queries returns the running and recent client queries of the called node.
 	Queries(context.Context, *QueriesRequest) (*QueriesResponse, error)
-	// ReadManifest has the called node read a manifest from the archive; since format level 4.
+	// ReadManifest has the called node read a manifest from the archive.
 	ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error)
 	// EndQuery cancels the running queries of one request on the called node.
 	EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error)
-	// Rules returns the called node's rule status. Release 03c388b does not implement it, and evaluates no rules.
+	// Rules returns the called node's rule status.
 	Rules(context.Context, *RulesRequest) (*RulesResponse, error)
-	// Targets returns the called node's scrape targets. Release 03c388b does not implement it, and scrapes no targets.
+	// Targets returns the called node's scrape targets.
 	Targets(context.Context, *TargetsRequest) (*TargetsResponse, error)
-	// Metrics returns the called node's own metrics in the Prometheus text format. Release 03c388b does not implement it.
+	// Metrics returns the called node's own metrics in the Prometheus text format.
 	Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error)
-	// Ownership returns the called node's ownership report and those it has collected. Release 078e8c6 lacks it.
+	// Ownership returns the called node's ownership report and those it has collected.
 	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
-	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
+	// TestAlert sends a test alert from the called node.
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
-	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
+	// Alerts returns the alerts of the rule groups that the called node evaluates.
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
-	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
+	// Outbox returns a part of the called node's backlog of remote write.
 	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
 	// ObserveSenders compares OpenTelemetry senders with those that other gateways have passed to the called node.
 	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)
@@ -521,10 +520,9 @@ type WorkerHandler interface {
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
 	Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error
-	// PlanPage estimates where a page of samples ends. Release b49fa00 does not implement it.
+	// PlanPage estimates where a page of samples ends.
 	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
-	// Release 03c388b does not support every function; callers then fall back to Samples.
 	Sweep(context.Context, *SweepRequest) (*SweepResponse, error)
 	// Latest returns the latest sample of a metric in shards that have a replica on the called node.
 	Latest(context.Context, *LatestRequest) (*LatestResponse, error)
@@ -544,23 +542,23 @@ type WorkerHandler interface {
 	Digest(context.Context, *DigestRequest) (*DigestResponse, error)
 	// Queries returns the running and recent client queries of the called node.
 	Queries(context.Context, *QueriesRequest) (*QueriesResponse, error)
-	// ReadManifest has the called node read a manifest from the archive; since format level 4.
+	// ReadManifest has the called node read a manifest from the archive.
 	ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error)
 	// EndQuery cancels the running queries of one request on the called node.
 	EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error)
-	// Rules returns the called node's rule status. Release 03c388b does not implement it, and evaluates no rules.
+	// Rules returns the called node's rule status.
 	Rules(context.Context, *RulesRequest) (*RulesResponse, error)
-	// Targets returns the called node's scrape targets. Release 03c388b does not implement it, and scrapes no targets.
+	// Targets returns the called node's scrape targets.
 	Targets(context.Context, *TargetsRequest) (*TargetsResponse, error)
-	// Metrics returns the called node's own metrics in the Prometheus text format. Release 03c388b does not implement it.
+	// Metrics returns the called node's own metrics in the Prometheus text format.
 	Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error)
-	// Ownership returns the called node's ownership report and those it has collected. Release 078e8c6 lacks it.
+	// Ownership returns the called node's ownership report and those it has collected.
 	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
-	// TestAlert sends a test alert from the called node. Release 078e8c6 lacks it.
+	// TestAlert sends a test alert from the called node.
 	TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error)
-	// Alerts returns the alerts of the rule groups that the called node evaluates. Release 078e8c6 lacks it.
+	// Alerts returns the alerts of the rule groups that the called node evaluates.
 	Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error)
-	// Outbox returns a part of the called node's backlog of remote write; since format level 7.
+	// Outbox returns a part of the called node's backlog of remote write.
 	Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error)
 	// ObserveSenders compares OpenTelemetry senders with those that other gateways have passed to the called node.
 	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)

@@ -217,7 +217,7 @@ type Read struct {
 	Level             uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`                                                    // consistency.Level
 	FreshnessMaxNanos int64                  `protobuf:"varint,3,opt,name=freshness_max_nanos,json=freshnessMaxNanos,proto3" json:"freshness_max_nanos,omitempty"` // 0: no limit
 	CompleteFrom      *int64                 `protobuf:"zigzag64,4,opt,name=complete_from,json=completeFrom,proto3,oneof" json:"complete_from,omitempty"`          // consistency.Read.CompleteFrom
-	Archive           *ArchiveView           `protobuf:"bytes,5,opt,name=archive,proto3" json:"archive,omitempty"`                                                 // if set, these days are read instead of shards; since format level 4
+	Archive           *ArchiveView           `protobuf:"bytes,5,opt,name=archive,proto3" json:"archive,omitempty"`                                                 // if set, these days are read instead of shards
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -294,7 +294,7 @@ type ArchiveView struct {
 	Versions      []*ViewVersion         `protobuf:"bytes,2,rep,name=versions,proto3" json:"versions,omitempty"`
 	Tombstones    []*Selector            `protobuf:"bytes,3,rep,name=tombstones,proto3" json:"tombstones,omitempty"`
 	Cutoffs       []*ViewCutoffs         `protobuf:"bytes,4,rep,name=cutoffs,proto3" json:"cutoffs,omitempty"`
-	Optional      bool                   `protobuf:"varint,5,opt,name=optional,proto3" json:"optional,omitempty"` // nodes of release 5060d31 ignore it
+	Optional      bool                   `protobuf:"varint,5,opt,name=optional,proto3" json:"optional,omitempty"`
 	Months        []*ViewVersion         `protobuf:"bytes,6,rep,name=months,proto3" json:"months,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -526,7 +526,7 @@ type ViewCutoffs struct {
 	Default       int64                  `protobuf:"zigzag64,1,opt,name=default,proto3" json:"default,omitempty"`
 	Patterns      []string               `protobuf:"bytes,2,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	Times         []int64                `protobuf:"zigzag64,3,rep,packed,name=times,proto3" json:"times,omitempty"` // per pattern
-	Since         *int32                 `protobuf:"zigzag32,4,opt,name=since,proto3,oneof" json:"since,omitempty"`  // a day; needs format level 5
+	Since         *int32                 `protobuf:"zigzag32,4,opt,name=since,proto3,oneof" json:"since,omitempty"`  // a day
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -661,11 +661,10 @@ type Query struct {
 	WhereValue    float64                `protobuf:"fixed64,8,opt,name=where_value,json=whereValue,proto3" json:"where_value,omitempty"`
 	Detail        uint32                 `protobuf:"varint,9,opt,name=detail,proto3" json:"detail,omitempty"` // aggregate.Detail
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
-	ManyGroups    bool                   `protobuf:"varint,11,opt,name=many_groups,json=manyGroups,proto3" json:"many_groups,omitempty"`      // always set: without it, release b49fa00 allows only 10,000 groups
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                             // if set, window_width is -1, which nodes without calendar support reject
 	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                     // if the query has timelines
-	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                 // for each of the only groups, one value for each group_by tag; older nodes ignore it
-	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                         // the ends of calendar.Window.Frame, which only release a1cfe700 sends
+	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                 // for each of the only groups, one value for each group_by tag
+	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                         // rejected; only release a1cfe700 sends it
 	WindowOffset  *WindowOffset          `protobuf:"bytes,16,opt,name=window_offset,json=windowOffset,proto3" json:"window_offset,omitempty"` // if set, window_width is -2, which nodes that would ignore the offset reject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -769,13 +768,6 @@ func (x *Query) GetNarrowing() *Narrowing {
 		return x.Narrowing
 	}
 	return nil
-}
-
-func (x *Query) GetManyGroups() bool {
-	if x != nil {
-		return x.ManyGroups
-	}
-	return false
 }
 
 func (x *Query) GetCalendar() *Calendar {
@@ -1232,8 +1224,8 @@ type Table struct {
 	Maxima        []float64              `protobuf:"fixed64,10,rep,packed,name=maxima,proto3" json:"maxima,omitempty"`
 	Details       *Details               `protobuf:"bytes,11,opt,name=details,proto3" json:"details,omitempty"`                             // only if the query needs details
 	SamplesRead   uint64                 `protobuf:"varint,12,opt,name=samples_read,json=samplesRead,proto3" json:"samples_read,omitempty"` // raw samples, excluding those read through rollups
-	Edges         []*Edge                `protobuf:"bytes,13,rep,name=edges,proto3" json:"edges,omitempty"`                                 // since format level 4
-	Timelines     *Timelines             `protobuf:"bytes,14,opt,name=timelines,proto3" json:"timelines,omitempty"`                         // only if the query has them
+	Edges         []*Edge                `protobuf:"bytes,13,rep,name=edges,proto3" json:"edges,omitempty"`
+	Timelines     *Timelines             `protobuf:"bytes,14,opt,name=timelines,proto3" json:"timelines,omitempty"` // only if the query has them
 	HasNewSeries  bool                   `protobuf:"varint,15,opt,name=has_new_series,json=hasNewSeries,proto3" json:"has_new_series,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1931,19 +1923,18 @@ func (x *Details) GetSums() []float64 {
 }
 
 type Selector struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Metric   string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
-	Matchers []*Matcher             `protobuf:"bytes,2,rep,name=matchers,proto3" json:"matchers,omitempty"`
-	From     int64                  `protobuf:"zigzag64,3,opt,name=from,proto3" json:"from,omitempty"`
-	To       int64                  `protobuf:"zigzag64,4,opt,name=to,proto3" json:"to,omitempty"`
-	Newest   bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // rawdata.Selector.Newest; nodes of release 03c388b ignore it
-	// Nodes of release 078e8c6 ignore the following fields and return more than is needed.
-	WindowStart   int64    `protobuf:"zigzag64,6,opt,name=window_start,json=windowStart,proto3" json:"window_start,omitempty"` // rawdata.Windows
-	WindowStep    int64    `protobuf:"varint,7,opt,name=window_step,json=windowStep,proto3" json:"window_step,omitempty"`
-	WindowWidth   int64    `protobuf:"varint,8,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"`
-	Keys          []string `protobuf:"bytes,9,rep,name=keys,proto3" json:"keys,omitempty"`
-	WholeRecords  bool     `protobuf:"varint,15,opt,name=whole_records,json=wholeRecords,proto3" json:"whole_records,omitempty"` // of a tombstone; since format level 6
-	EventId       string   `protobuf:"bytes,16,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`                 // likewise
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Metric        string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
+	Matchers      []*Matcher             `protobuf:"bytes,2,rep,name=matchers,proto3" json:"matchers,omitempty"`
+	From          int64                  `protobuf:"zigzag64,3,opt,name=from,proto3" json:"from,omitempty"`
+	To            int64                  `protobuf:"zigzag64,4,opt,name=to,proto3" json:"to,omitempty"`
+	Newest        bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"`                                // rawdata.Selector.Newest
+	WindowStart   int64                  `protobuf:"zigzag64,6,opt,name=window_start,json=windowStart,proto3" json:"window_start,omitempty"` // rawdata.Windows
+	WindowStep    int64                  `protobuf:"varint,7,opt,name=window_step,json=windowStep,proto3" json:"window_step,omitempty"`
+	WindowWidth   int64                  `protobuf:"varint,8,opt,name=window_width,json=windowWidth,proto3" json:"window_width,omitempty"`
+	Keys          []string               `protobuf:"bytes,9,rep,name=keys,proto3" json:"keys,omitempty"`
+	WholeRecords  bool                   `protobuf:"varint,15,opt,name=whole_records,json=wholeRecords,proto3" json:"whole_records,omitempty"` // of a tombstone
+	EventId       string                 `protobuf:"bytes,16,opt,name=event_id,json=eventId,proto3" json:"event_id,omitempty"`                 // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2059,7 +2050,7 @@ type SamplesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Read          *Read                  `protobuf:"bytes,1,opt,name=read,proto3" json:"read,omitempty"`
 	Selectors     []*Selector            `protobuf:"bytes,2,rep,name=selectors,proto3" json:"selectors,omitempty"`
-	InlineMax     uint32                 `protobuf:"varint,3,opt,name=inline_max,json=inlineMax,proto3" json:"inline_max,omitempty"` // rawdata.Query.Deferring; nodes of release 078e8c6 ignore it
+	InlineMax     uint32                 `protobuf:"varint,3,opt,name=inline_max,json=inlineMax,proto3" json:"inline_max,omitempty"` // rawdata.Query.Deferring
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2810,11 +2801,11 @@ type ListSeriesRequest struct {
 	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	Since         int64                  `protobuf:"zigzag64,7,opt,name=since,proto3" json:"since,omitempty"`      // Unix microseconds; 0: unbounded
-	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`         // match metric names; since format level 3
-	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"`    // Unix microseconds; 0: unbounded. Nodes of release 078e8c6 ignore it
-	Reserved      bool                   `protobuf:"varint,10,opt,name=reserved,proto3" json:"reserved,omitempty"` // include metrics with reserved names; since format level 4
-	After         string                 `protobuf:"bytes,11,opt,name=after,proto3" json:"after,omitempty"`        // omit metrics up to this name; since format level 4
-	Active        bool                   `protobuf:"varint,12,opt,name=active,proto3" json:"active,omitempty"`     // omit ended series. Nodes of release 078e8c6 ignore it, and have none
+	Names         []*Matcher             `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`         // match metric names
+	Before        int64                  `protobuf:"zigzag64,9,opt,name=before,proto3" json:"before,omitempty"`    // Unix microseconds; 0: unbounded
+	Reserved      bool                   `protobuf:"varint,10,opt,name=reserved,proto3" json:"reserved,omitempty"` // include metrics with reserved names
+	After         string                 `protobuf:"bytes,11,opt,name=after,proto3" json:"after,omitempty"`        // omit metrics up to this name
+	Active        bool                   `protobuf:"varint,12,opt,name=active,proto3" json:"active,omitempty"`     // omit ended series
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3259,7 +3250,6 @@ type ReportRequest struct {
 	SamplesAgree  uint64                 `protobuf:"varint,20,opt,name=samples_agree,json=samplesAgree,proto3" json:"samples_agree,omitempty"` // recent samples whose client timestamps are close to the cluster time
 	SamplesDiffer uint64                 `protobuf:"varint,21,opt,name=samples_differ,json=samplesDiffer,proto3" json:"samples_differ,omitempty"`
 	Confirmed     int64                  `protobuf:"zigzag64,22,opt,name=confirmed,proto3" json:"confirmed,omitempty"` // the retention time that an operator confirmed; 0: none
-	Setup         string                 `protobuf:"bytes,23,opt,name=setup,proto3" json:"setup,omitempty"`            // digest of the files of PROMETHEUS_CONFIG; empty: there are none
 	Upkeep        *Upkeep                `protobuf:"bytes,24,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
 	MakesBackups  bool                   `protobuf:"varint,25,opt,name=makes_backups,json=makesBackups,proto3" json:"makes_backups,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3406,13 +3396,6 @@ func (x *ReportRequest) GetConfirmed() int64 {
 		return x.Confirmed
 	}
 	return 0
-}
-
-func (x *ReportRequest) GetSetup() string {
-	if x != nil {
-		return x.Setup
-	}
-	return ""
 }
 
 func (x *ReportRequest) GetUpkeep() *Upkeep {
@@ -3957,7 +3940,6 @@ type HeardReport struct {
 	Version          string                 `protobuf:"bytes,6,opt,name=version,proto3" json:"version,omitempty"`
 	FormatLevel      uint32                 `protobuf:"varint,7,opt,name=format_level,json=formatLevel,proto3" json:"format_level,omitempty"`                        // 0: unknown
 	ClockOffsetNanos *int64                 `protobuf:"varint,8,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"` // the node's clock relative to the cluster time; missing: unknown
-	Setup            string                 `protobuf:"bytes,9,opt,name=setup,proto3" json:"setup,omitempty"`
 	Upkeep           *Upkeep                `protobuf:"bytes,10,opt,name=upkeep,proto3" json:"upkeep,omitempty"`
 	MakesBackups     bool                   `protobuf:"varint,11,opt,name=makes_backups,json=makesBackups,proto3" json:"makes_backups,omitempty"`
 	unknownFields    protoimpl.UnknownFields
@@ -4048,13 +4030,6 @@ func (x *HeardReport) GetClockOffsetNanos() int64 {
 		return *x.ClockOffsetNanos
 	}
 	return 0
-}
-
-func (x *HeardReport) GetSetup() string {
-	if x != nil {
-		return x.Setup
-	}
-	return ""
 }
 
 func (x *HeardReport) GetUpkeep() *Upkeep {
@@ -4227,7 +4202,7 @@ type DigestRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Mark          uint64                 `protobuf:"varint,2,opt,name=mark,proto3" json:"mark,omitempty"`
-	ByDay         bool                   `protobuf:"varint,3,opt,name=by_day,json=byDay,proto3" json:"by_day,omitempty"` // since format level 7
+	ByDay         bool                   `protobuf:"varint,3,opt,name=by_day,json=byDay,proto3" json:"by_day,omitempty"` // required
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5516,7 +5491,7 @@ func (x *Destination) GetLost() *SendingLoss {
 	return nil
 }
 
-// SendingLoss is target.Loss. Nodes of release cb5d82e3 send none.
+// SendingLoss is target.Loss.
 type SendingLoss struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Samples       uint64                 `protobuf:"varint,1,opt,name=samples,proto3" json:"samples,omitempty"`
@@ -5871,7 +5846,6 @@ type OwnershipReport struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Node                string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Current             bool                   `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
-	Legacy              bool                   `protobuf:"varint,3,opt,name=legacy,proto3" json:"legacy,omitempty"`
 	Delivery            []uint32               `protobuf:"varint,4,rep,packed,name=delivery,proto3" json:"delivery,omitempty"` // ownership.Delivery, indexed by ownership.Receiver
 	Settings            map[string]string      `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Rejected            bool                   `protobuf:"varint,6,opt,name=rejected,proto3" json:"rejected,omitempty"`
@@ -5941,13 +5915,6 @@ func (x *OwnershipReport) GetNode() string {
 func (x *OwnershipReport) GetCurrent() bool {
 	if x != nil {
 		return x.Current
-	}
-	return false
-}
-
-func (x *OwnershipReport) GetLegacy() bool {
-	if x != nil {
-		return x.Legacy
 	}
 	return false
 }
@@ -6309,7 +6276,7 @@ func (x *TaskIDs) GetIds() []uint64 {
 	return nil
 }
 
-// TestAlertRequest is notification.Test. Release 5060d31 ignores its fields.
+// TestAlertRequest is notification.Test.
 type TestAlertRequest struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	SkipDirect       bool                   `protobuf:"varint,1,opt,name=skip_direct,json=skipDirect,proto3" json:"skip_direct,omitempty"`
@@ -7315,7 +7282,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xd8\x04\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xbd\x04\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -7328,14 +7295,12 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"whereValue\x12\x16\n" +
 	"\x06detail\x18\t \x01(\rR\x06detail\x12>\n" +
 	"\tnarrowing\x18\n" +
-	" \x01(\v2 .raftmetrics.worker.v1.NarrowingR\tnarrowing\x12\x1f\n" +
-	"\vmany_groups\x18\v \x01(\bR\n" +
-	"manyGroups\x12;\n" +
+	" \x01(\v2 .raftmetrics.worker.v1.NarrowingR\tnarrowing\x12;\n" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
 	"\x06groups\x18\x0e \x03(\tR\x06groups\x12\x14\n" +
 	"\x05frame\x18\x0f \x03(\x12R\x05frame\x12H\n" +
-	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffset\"a\n" +
+	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffsetJ\x04\b\v\x10\f\"a\n" +
 	"\fWindowOffset\x12\x16\n" +
 	"\x06months\x18\x01 \x01(\x12R\x06months\x12\x16\n" +
 	"\x06micros\x18\x02 \x01(\x12R\x06micros\x12!\n" +
@@ -7558,7 +7523,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x06commit\x18\x05 \x01(\x04R\x06commit\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12%\n" +
 	"\x0eleader_replica\x18\a \x01(\x04R\rleaderReplica\x12\x18\n" +
-	"\alearner\x18\b \x01(\bR\alearner\"\xe9\x05\n" +
+	"\alearner\x18\b \x01(\bR\alearner\"\xd9\x05\n" +
 	"\rReportRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x18\n" +
@@ -7576,12 +7541,11 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\fformat_level\x18\r \x01(\rR\vformatLevel\x12#\n" +
 	"\rsamples_agree\x18\x14 \x01(\x04R\fsamplesAgree\x12%\n" +
 	"\x0esamples_differ\x18\x15 \x01(\x04R\rsamplesDiffer\x12\x1c\n" +
-	"\tconfirmed\x18\x16 \x01(\x12R\tconfirmed\x12\x14\n" +
-	"\x05setup\x18\x17 \x01(\tR\x05setup\x125\n" +
+	"\tconfirmed\x18\x16 \x01(\x12R\tconfirmed\x125\n" +
 	"\x06upkeep\x18\x18 \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeep\x12#\n" +
 	"\rmakes_backups\x18\x19 \x01(\bR\fmakesBackupsB\f\n" +
 	"\n" +
-	"_disk_free\"\xd3\x01\n" +
+	"_disk_freeJ\x04\b\x17\x10\x18\"\xd3\x01\n" +
 	"\x06Upkeep\x12!\n" +
 	"\fsealed_files\x18\x01 \x01(\x03R\vsealedFiles\x12!\n" +
 	"\fsealed_bytes\x18\x02 \x01(\x03R\vsealedBytes\x12,\n" +
@@ -7616,7 +7580,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aoutcome\x18\x01 \x01(\fR\aoutcome\"\x10\n" +
 	"\x0eReportsRequest\"O\n" +
 	"\x0fReportsResponse\x12<\n" +
-	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\xbf\x03\n" +
+	"\areports\x18\x01 \x03(\v2\".raftmetrics.worker.v1.HeardReportR\areports\"\xaf\x03\n" +
 	"\vHeardReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1b\n" +
 	"\tage_nanos\x18\x02 \x01(\x03R\bageNanos\x12\x1a\n" +
@@ -7625,14 +7589,14 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\tdisk_free\x18\x05 \x01(\x03H\x00R\bdiskFree\x88\x01\x01\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\tR\aversion\x12!\n" +
 	"\fformat_level\x18\a \x01(\rR\vformatLevel\x121\n" +
-	"\x12clock_offset_nanos\x18\b \x01(\x03H\x01R\x10clockOffsetNanos\x88\x01\x01\x12\x14\n" +
-	"\x05setup\x18\t \x01(\tR\x05setup\x125\n" +
+	"\x12clock_offset_nanos\x18\b \x01(\x03H\x01R\x10clockOffsetNanos\x88\x01\x01\x125\n" +
 	"\x06upkeep\x18\n" +
 	" \x01(\v2\x1d.raftmetrics.worker.v1.UpkeepR\x06upkeep\x12#\n" +
 	"\rmakes_backups\x18\v \x01(\bR\fmakesBackupsB\f\n" +
 	"\n" +
 	"_disk_freeB\x15\n" +
-	"\x13_clock_offset_nanos\"\x0f\n" +
+	"\x13_clock_offset_nanosJ\x04\b\t\x10\n" +
+	"\"\x0f\n" +
 	"\rShardsRequest\"L\n" +
 	"\x0eShardsResponse\x12:\n" +
 	"\x06shards\x18\x01 \x03(\v2\".raftmetrics.worker.v1.ShardStatusR\x06shards\"\x0e\n" +
@@ -7808,12 +7772,10 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\x12\x12\n" +
 	"\x04seen\x18\x02 \x01(\x06R\x04seen\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\x8f\n" +
-	"\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xfd\t\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
-	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x16\n" +
-	"\x06legacy\x18\x03 \x01(\bR\x06legacy\x12\x1a\n" +
+	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x1a\n" +
 	"\bdelivery\x18\x04 \x03(\rR\bdelivery\x12P\n" +
 	"\bsettings\x18\x05 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.SettingsEntryR\bsettings\x12\x1a\n" +
 	"\brejected\x18\x06 \x01(\bR\brejected\x12)\n" +
@@ -7851,7 +7813,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
 	"\rProblemsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x03\x10\x04\"o\n" +
 	"\bLateStep\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x18\n" +
 	"\asubject\x18\x02 \x01(\tR\asubject\x12\x1b\n" +

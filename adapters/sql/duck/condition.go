@@ -115,8 +115,8 @@ func (f *reference) comparing(x estimate, comparison string, y estimate) selecti
 	return during(periods...)
 }
 
-// These bound the values that other nodes match a tag against. Nodes of earlier releases reject more values, longer
-// ones and control characters, so only DuckDB applies such a condition.
+// These bound the values that other nodes match a tag against. Only DuckDB applies a condition with more values,
+// longer ones or control characters.
 const (
 	matchedValuesMax = 1000
 	matchedBytesMax  = 8 << 10

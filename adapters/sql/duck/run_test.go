@@ -69,7 +69,7 @@ func TestStatementsAboutTables(t *testing.T) {
 	f("SELECT count(*) AS n FROM cpu WHERE time BETWEEN '1970-01-01 01:00:01 Europe/Berlin' AND now()", "n\n3\n")
 }
 
-// TestUnusualValuesStayInDuckDB compares tags with values that nodes of earlier releases reject in a matcher.
+// TestUnusualValuesStayInDuckDB compares tags with values that are not sent in a matcher.
 func TestUnusualValuesStayInDuckDB(t *testing.T) {
 	for _, value := range []string{"a\x01", strings.Repeat("x", 9000)} {
 		s := newSource()

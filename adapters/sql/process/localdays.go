@@ -7,7 +7,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -23,11 +22,6 @@ func localDays(zone string) (calendar.Window, error) {
 		return calendar.Window{}, err
 	}
 	return calendar.ParseWindowIn("1d", calendar.NewZone(location))
-}
-
-// lacksLocalDays reports whether an aggregation has failed only because of its calendar windows.
-func lacksLocalDays(err error) bool {
-	return errors.Is(err, errUnknownZone) || fault.From(err).Code() == "format_level"
 }
 
 // hasWholeDates reports whether each window of a result has one local date throughout. That is not so where clocks were

@@ -9,7 +9,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -95,6 +94,4 @@ func TestLocalDays(t *testing.T) {
 	f(everyTenMinutes(2300, time.July, 1), "", romeDate, hours)
 	// At 00:01, clocks were set back to 23:01.
 	f(everyTenMinutes(2005, time.October, 20), "", "local_time(time, 'America/St_Johns')::DATE", "unusual offset")
-	autumn.calendarFailure = fault.New(fault.Unavailable, "format_level", "a node has no calendar windows")
-	f(autumn, "", romeDate, hours)
 }

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -30,7 +31,7 @@ func (c *session) sendPartials(
 	if err == nil {
 		result, err = c.source.Aggregate(ctx, query)
 	}
-	if err != nil && a.DaysIn != "" && lacksLocalDays(err) {
+	if errors.Is(err, errUnknownZone) {
 		return wire.NoLocalDays, nil
 	}
 	if err != nil {

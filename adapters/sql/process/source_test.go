@@ -19,8 +19,7 @@ type source struct {
 	warnings                      []string // of PromQL
 	warn                          func([]string)
 
-	series          []rawdata.Series // in place of the two
-	calendarFailure error            // of aggregations with calendar windows
+	series []rawdata.Series // in place of the two
 }
 
 func (s source) allSeries() []rawdata.Series {
@@ -72,9 +71,6 @@ func (s *scan) Next(_ context.Context, use func(*rawdata.Series) error) (more bo
 func (s source) Aggregate(_ context.Context, query aggregate.Request) (none aggregate.Result, err error) {
 	if s.aggregateFailure != nil {
 		return none, s.aggregateFailure
-	}
-	if _, _, _, is := query.Query.Window().Calendar(); is && s.calendarFailure != nil {
-		return none, s.calendarFailure
 	}
 	return aggregatetest.Compute(query, s.tableOf)
 }

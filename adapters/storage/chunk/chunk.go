@@ -45,7 +45,7 @@ type Head struct {
 
 // Encoder encodes chunks. It reuses its buffers between calls.
 type Encoder struct {
-	// Records allows chunks of records, which releases before format level 5 cannot read.
+	// Records allows chunks of records.
 	Records bool
 
 	numbers                       numbers

@@ -88,7 +88,7 @@ type Sums map[archive.Day]uint64
 // Add adds a hash, or a sum of hashes, to a day.
 func (s Sums) Add(day archive.Day, hash uint64) { s[day] += hash }
 
-// digestVersion distinguishes the digest from that of memtable.Digest.
+// digestVersion is part of the digest, so that two definitions never agree by chance.
 const digestVersion = 3
 
 // Digest returns the days in order, with the SHA-256 of a version byte and of each day and sum.

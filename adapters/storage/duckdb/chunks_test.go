@@ -11,13 +11,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
@@ -28,9 +26,8 @@ import (
 func TestLongSeriesInBothForms(t *testing.T) {
 	tier.Long(t)
 	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
-	round := 0
-	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, func() bool { return round > 8 })})
-	for round = range 28 {
+	p := pointsFile.pair(t, duckdb.Options{})
+	for round := range 20 {
 		c := randomColumns(r, 1+r.IntN(6000))
 		if r.IntN(3) == 0 {
 			c = randomColumns(r, 1+r.IntN(20))
@@ -47,7 +44,7 @@ func TestLongSeriesInBothForms(t *testing.T) {
 		if r.IntN(3) > 0 {
 			p.flush()
 		}
-		if round > 20 {
+		if round > 12 {
 			compactFully(t, p.duck, r.IntN(2) == 0)
 		}
 		if r.IntN(4) == 0 {

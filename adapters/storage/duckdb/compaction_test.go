@@ -14,12 +14,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
@@ -53,30 +51,23 @@ func runsOf(t *testing.T, s *duckdb.Store) (runs, rows int64) {
 	return runs, rows
 }
 
-// TestCompactionKeepsContent flushes, replaces, deletes and compacts at random, in place and into new files. It
-// compares digests with the memory adapter, and rollups with samples.
+// TestCompactionKeepsContent flushes, replaces, deletes and compacts at random, in place and into new files,
+// beginning with runs of the old form. It compares digests with the memory adapter, and rollups with samples.
 func TestCompactionKeepsContent(t *testing.T) {
 	tier.Long(t)
 	t.Run("in place", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(math.MaxInt64)) })
 	t.Run("rewrite", func(t *testing.T) { compactionKeepsContent(t, duckdb.Options{}.WithRewriteFrom(1)) })
-	t.Run("plain", func(t *testing.T) {
-		compactionKeepsContent(t, duckdb.Options{Features: cluster.Chunks.Level() - 1}.WithRewriteFrom(1))
-	})
 }
 
 func compactionKeepsContent(t *testing.T, o duckdb.Options) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(testseed.Get(t), 1))
-	round := 0
-	if o.Features == nil { // The cluster is upgraded after some flushes.
-		o.Features = states.Gate(cluster.Chunks, func() bool { return round > 15 })
-	}
-	p := newPairOf(t, o)
+	p := pointsFile.pair(t, o)
 	rounds := 60
 	if !tier.IsLong() {
 		rounds = 25
 	}
-	for round = range rounds {
+	for range rounds {
 		c := randomColumns(r, 1+r.IntN(300))
 		spread := []int64{1, 60_000_000, hour, 30 * hour}[r.IntN(4)]
 		for i := range c.Timestamps {

@@ -3,16 +3,12 @@ package duckdb_test
 import (
 	"context"
 	"errors"
-	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/contract"
@@ -27,12 +23,9 @@ type node struct {
 	store   *duckdb.Store
 }
 
-// completed returns o with the required options. Unless a test names a format level, it is that of a new cluster.
+// completed returns o with the required options.
 func completed(o duckdb.Options, directory string) duckdb.Options {
 	o.Directory, o.Cluster = directory, "test"
-	if o.Features == nil {
-		o.Features = meta.FormatLevel()
-	}
 	return o
 }
 
@@ -85,10 +78,8 @@ const tinyCacheBytes = 16 << 10
 // tinySealBytes makes a seal of a few hundred samples.
 const tinySealBytes = 2 << 10
 
-var allLevels = flag.Bool("levels", false, "run the contract at every format level")
-
-// TestContract runs the suite at the newest level, with sealed files and a cache that must evict blocks. In .ci/long
-// it also runs with a large cache, with none, and with none on files without chunks.
+// TestContract runs the suite with sealed files and a cache that must evict blocks. In .ci/long it also runs with a
+// large cache, and with none.
 func TestContract(t *testing.T) {
 	t.Parallel()
 	runContract(t, "sealing", duckdb.Options{CacheBytesMax: tinyCacheBytes, SealBytes: tinySealBytes})
@@ -98,18 +89,6 @@ func TestContract(t *testing.T) {
 	runContract(t, "sealing, cache", duckdb.Options{SealBytes: tinySealBytes})
 	runContract(t, "cache", duckdb.Options{})
 	runContract(t, "no cache", duckdb.Options{CacheBytesMax: -1})
-	runContract(t, "plain", duckdb.Options{CacheBytesMax: -1, Features: cluster.Chunks.Level() - 1})
-}
-
-// TestContractAtEachLevel covers all levels, since a cluster may stay at any of them.
-func TestContractAtEachLevel(t *testing.T) {
-	t.Parallel()
-	if !*allLevels {
-		t.Skip("needs -levels: .ci/run units runs it")
-	}
-	for level := cluster.FormatLevel(1); level <= meta.FormatLevel(); level++ {
-		runContract(t, fmt.Sprint("level ", level), duckdb.Options{CacheBytesMax: tinyCacheBytes, Features: level})
-	}
 }
 
 func runContract(t *testing.T, name string, options duckdb.Options) {

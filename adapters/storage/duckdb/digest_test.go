@@ -79,7 +79,7 @@ func (p *pair) pin(at pinner) func() []byte {
 	}
 	return func() []byte {
 		p.t.Helper()
-		sum, err := digest(p.t.Context(), outbound.DigestOfSeries)
+		sum, err := digest(p.t.Context())
 		if err != nil {
 			p.t.Fatal(err)
 		}
@@ -209,7 +209,7 @@ func TestDigestEndsWithItsContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if sum, err := digest(ctx, outbound.DigestOfSeries); err == nil {
+	if sum, err := digest(ctx); err == nil {
 		t.Fatalf("digest %x after the end", sum.Sum)
 	}
 	if _, err := p.duck.PinContent(9); err == nil {
@@ -249,7 +249,7 @@ func BenchmarkDigest(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if _, err := digest(b.Context(), outbound.DigestOfSeries); err != nil {
+		if _, err := digest(b.Context()); err != nil {
 			b.Fatal(err)
 		}
 	}

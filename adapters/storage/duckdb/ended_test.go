@@ -3,6 +3,7 @@ package duckdb_test
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memory"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/memtable"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -42,7 +42,7 @@ func pin(t *testing.T, s outbound.Storage) func() []byte {
 	}
 	return func() []byte {
 		t.Helper()
-		sum, err := digest(t.Context(), outbound.DigestOfSeries)
+		sum, err := digest(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,32 +50,30 @@ func pin(t *testing.T, s outbound.Storage) func() []byte {
 	}
 }
 
-// TestEndedSeriesLeaveMemory ends the series of a file of the last release's format, on a node that has not heard of
-// the format level yet. A digest that was pinned while they were evicted is the same after they have returned.
+// TestEndedSeriesLeaveMemory ends the series of a file whose format has no index of them. A digest that was pinned while
+// they were evicted is the same after they have returned.
 func TestEndedSeriesLeaveMemory(t *testing.T) {
-	n := newNode(t, duckdb.Options{Features: cluster.Chunks.Level() - 1})
-	s := start(t, n)
-	open(t, s, 0)
-	fill(t, s, 0, 50, 100, 1)
+	n := oldFile{name: filepath.Base(goldenFile(goldenFormatPlain))}.startOn(t, duckdb.Options{})
+	s := n.store
 	want := pin(t, s)()
 	endAll(t, s)
-	if format := formatOf(t, s); format != goldenFormatPlain || s.SeriesInMemory(0) != 50 {
+	if format := formatOf(t, s); format != goldenFormatPlain || s.SeriesInMemory(0) != 4 {
 		t.Fatalf("format %d and %d series in memory before the flush", format, s.SeriesInMemory(0))
 	}
-	cutAndFlush(t, s, 2)
+	cutAndFlush(t, s, 8)
 	endAll(t, s)
-	if format := formatOf(t, s); format != goldenFormatEnded || s.SeriesInMemory(0) != 0 {
+	if format := formatOf(t, s); format != goldenFormatRecords || s.SeriesInMemory(0) != 0 {
 		t.Fatalf("format %d and %d series in memory after the flush", format, s.SeriesInMemory(0))
 	}
 	pinned := pin(t, s)
-	fill(t, s, 0, 20, 20, 3)
+	fill(t, s, 0, 3, 20, 9)
 	if got := pinned(); !bytes.Equal(got, want) {
 		t.Errorf("digest %x, want %x", got, want)
 	}
 	stop(t, n)
 	s = start(t, n)
 	open(t, s, 0)
-	if count, sum, err := totals(t, s, 0); count != 120 || sum != 160 || err != nil || s.SeriesInMemory(0) != 20 {
+	if count, sum, err := totals(t, s, 0); count != 40 || sum != 300 || err != nil || s.SeriesInMemory(0) != 3 {
 		t.Fatalf("count=%d sum=%v, %v, %d series in memory", count, sum, err, s.SeriesInMemory(0))
 	}
 }

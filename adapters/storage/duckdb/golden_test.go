@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -40,19 +38,13 @@ func TestGoldenFile(t *testing.T) {
 		rewriteGoldenFile(t)
 	}
 	for _, format := range []int{goldenFormatOldest, goldenFormatPlain, goldenFormat, goldenFormatRecords} {
-		t.Run(strconv.Itoa(format), func(t *testing.T) {
-			readGoldenFile(t, format, meta.FormatLevel(), goldenFormatRecords)
-		})
-		t.Run(strconv.Itoa(format)+" at the level of chunks", func(t *testing.T) {
-			readGoldenFile(t, format, cluster.Chunks.Level(), max(format, goldenFormat))
-		})
+		t.Run(strconv.Itoa(format), func(t *testing.T) { readGoldenFile(t, format) })
 	}
 }
 
-// readGoldenFile expects that writing at a level leaves the file in wantFormat.
-func readGoldenFile(t *testing.T, format int, level cluster.FormatLevel, wantFormat int) {
+func readGoldenFile(t *testing.T, format int) {
 	t.Helper()
-	n := newNode(t, duckdb.Options{Features: level})
+	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
 	stop(t, n)
@@ -78,7 +70,7 @@ func readGoldenFile(t *testing.T, format int, level cluster.FormatLevel, wantFor
 	checkRollups(t, s, 0)
 	compactFully(t, s, true)
 	if rows, now := numberOf(t, s, "SELECT count(*) FROM file.points"), formatOf(t, s); rows != 0 ||
-		now != int64(wantFormat) {
+		now != goldenFormatRecords {
 		t.Errorf("compaction has left %d rows of the old form, in format %d", rows, now)
 	}
 	if count, sum, err := totals(t, s, 0); count != 30 || sum != 10*5+10*7+10*9 || err != nil {
@@ -88,7 +80,7 @@ func readGoldenFile(t *testing.T, format int, level cluster.FormatLevel, wantFor
 
 func rewriteGoldenFile(t *testing.T) {
 	t.Helper()
-	n := newNode(t, duckdb.Options{Features: cluster.RecordChunks.Level()})
+	n := newNode(t, duckdb.Options{})
 	s := start(t, n)
 	open(t, s, 0)
 	fill(t, s, 0, 3, 10, 5)

@@ -299,7 +299,7 @@ func TestDamageIsReported(t *testing.T) {
 				"digest": func() error {
 					sum, err := s.PinContent(0)
 					if err == nil {
-						_, err = sum(t.Context(), outbound.DigestOfSeries)
+						_, err = sum(t.Context())
 					}
 					return err
 				},

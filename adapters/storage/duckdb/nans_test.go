@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -81,7 +80,7 @@ func TestNaNsKeepTheirBits(t *testing.T) {
 	for name, change := range changes {
 		for _, isOld := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, old file %v", name, isOld), func(t *testing.T) {
-				n := newNode(t, duckdb.Options{Features: cluster.SpecialValues.Level()}.WithRewriteFrom(1))
+				n := newNode(t, duckdb.Options{}.WithRewriteFrom(1))
 				s := start(t, n)
 				open(t, s, 0)
 				if isOld {
@@ -163,19 +162,4 @@ func newestOfEarlierReleases(t *testing.T, s *duckdb.Store) map[int64]float64 {
 			return nil
 		}))
 	return values
-}
-
-// TestNumbersKeepThePlainFormat checks that only a NaN raises a file above the format of its level.
-func TestNumbersKeepThePlainFormat(t *testing.T) {
-	s := start(t, newNode(t, duckdb.Options{Features: cluster.SpecialValues.Level()}))
-	open(t, s, 0)
-	c := nanColumns(1)
-	for i := range c.Values {
-		c.Values[i] = math.Inf(i%2 - 1)
-	}
-	must(t, s.Append(t.Context(), 0, c))
-	cutAndFlush(t, s, 1)
-	if got := formatOf(t, s); got != goldenFormatPlain {
-		t.Errorf("the file has format %d, want %d", got, goldenFormatPlain)
-	}
 }

@@ -110,14 +110,12 @@ func TestReattachingKeepsPins(t *testing.T) {
 	fill(t, s, 0, 3, 1000, 1)
 	digest, err := s.PinContent(0)
 	must(t, err)
-	want, err := digest(t.Context(), outbound.DigestOfSeries)
+	want, err := digest(t.Context())
 	must(t, err)
 	a.advance()
 	attached := a.during(func() { fill(t, s, 0, 3, 1000, 2) })
 	if got, err := digest(
-		t.Context(),
-		outbound.DigestOfSeries,
-	); err != nil || !bytes.Equal(got.Sum, want.Sum) ||
+		t.Context()); err != nil || !bytes.Equal(got.Sum, want.Sum) ||
 		attached != 1 {
 		t.Fatalf("digest=%x, %v after %d attachments, want %x after 1", got.Sum, err, attached, want.Sum)
 	}

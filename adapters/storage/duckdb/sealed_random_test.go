@@ -136,16 +136,14 @@ func (w *sealingWorld) compare(step int) {
 	}
 }
 
-// contentOf returns both digests, and for each metric its newest sample and its sums from rollups and from samples.
+// contentOf returns the digest, and for each metric its newest sample and its sums from rollups and from samples.
 func (w *sealingWorld) contentOf(s outbound.Storage) (content []string) {
 	w.Helper()
-	for _, kind := range []outbound.DigestKind{outbound.DigestOfSeries, outbound.DigestByDay} {
-		pinned, err := s.PinContent(0)
-		must(w.T, err)
-		digest, err := pinned(w.Context(), kind)
-		must(w.T, err)
-		content = append(content, fmt.Sprintf("%x %v", digest.Sum, digest.Days))
-	}
+	pinned, err := s.PinContent(0)
+	must(w.T, err)
+	digest, err := pinned(w.Context())
+	must(w.T, err)
+	content = append(content, fmt.Sprintf("%x %v", digest.Sum, digest.Days))
 	for _, text := range []string{"m0", "m1"} {
 		name, err := metric.New(text)
 		must(w.T, err)

@@ -19,7 +19,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -110,7 +109,7 @@ func (s *sealedShard) digest() outbound.ContentDigest {
 	s.Helper()
 	pinned, err := s.PinContent(0)
 	must(s.T, err)
-	digest, err := pinned(s.Context(), outbound.DigestByDay)
+	digest, err := pinned(s.Context())
 	must(s.T, err)
 	return digest
 }
@@ -161,20 +160,6 @@ func TestSettledDaysAreSealed(t *testing.T) {
 	if after := s.digest(); !slices.Equal(after.Days, before.Days) || len(after.Days) != sealedDays+1 {
 		t.Errorf("the digest is %v, and was %v", after.Days, before.Days)
 	}
-}
-
-func TestNothingIsSealedBelowItsLevel(t *testing.T) {
-	t.Parallel()
-	s := newSealedShard(t, duckdb.Options{Features: cluster.SealedFiles.Level() - 1})
-	s.compact()
-	s.check(0, whole)
-	if format := formatOf(t, s.Store); format != goldenFormatRecords {
-		t.Errorf("the head has format %d", format)
-	}
-	s.node.options.Features = cluster.SealedFiles.Level()
-	s.restart()
-	s.compact()
-	s.check(sealedDays, whole, whole, whole, whole, whole, whole)
 }
 
 func TestDeletedSamplesLeaveSealedFiles(t *testing.T) {
@@ -347,7 +332,7 @@ func TestDamageStaysInItsSealedFile(t *testing.T) {
 			}
 			pinned, err := s.PinContent(0)
 			must(t, err)
-			if _, err := pinned(t.Context(), outbound.DigestByDay); fault.KindOf(err) != fault.Corrupt {
+			if _, err := pinned(t.Context()); fault.KindOf(err) != fault.Corrupt {
 				t.Fatalf("the digest of a damaged replica: %v, want Corrupt", err)
 			}
 			appendNoise(t, s.Store, "cpu", sealedDays+1, daySamples)

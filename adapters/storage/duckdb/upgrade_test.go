@@ -3,19 +3,17 @@ package duckdb_test
 import (
 	"bytes"
 	"context"
-	"math"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
-	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-// TestUpgradeDuringQueries upgrades a file to the format of a new format level while queries run. Their results must
-// not change.
+// TestUpgradeDuringQueries converts a file of points while queries run. Their results must not change.
 func TestUpgradeDuringQueries(t *testing.T) {
 	t.Run("in place", func(t *testing.T) {
 		upgradeDuringQueries(t, duckdb.Options{CacheBytesMax: -1}.WithRewriteFrom(1<<60))
@@ -27,12 +25,7 @@ func TestUpgradeDuringQueries(t *testing.T) {
 
 func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
 	t.Helper()
-	var upgraded atomic.Bool
-	o.Features = states.Gate(cluster.Chunks, upgraded.Load)
-	n := newNode(t, o)
-	s := start(t, n)
-	open(t, s, 0)
-	fill(t, s, 0, 3, 1000, 1) // samples with the value 1
+	s := pointsFile.startOn(t, o).store // It has 1,000 samples with the value 1.
 	right := func() (count uint64, ok bool) {
 		count, sum, err := totals(t, s, 0)
 		fills := float64(count / 1000)
@@ -55,9 +48,9 @@ func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
 			}
 		})
 	}
-	upgraded.Store(true)
 	for index := uint64(2); index <= 4; index++ {
-		fill(t, s, 0, 3, 1000, index)
+		must(t, s.Append(t.Context(), 0, columns(3, 1000, index)))
+		cutAndFlush(t, s, 100+index)
 		compactFully(t, s, index == 4)
 		for before := queried[0].Load(); queried[0].Load() < before+1 && !t.Failed(); {
 			right()
@@ -69,8 +62,8 @@ func upgradeDuringQueries(t *testing.T, o duckdb.Options) {
 		t.Errorf("count=%d, want 4000", count)
 	}
 	checkRollups(t, s, 0)
-	if got := formatOf(t, s); got != goldenFormat {
-		t.Errorf("the file has format %d, want %d", got, goldenFormat)
+	if got := formatOf(t, s); got != goldenFormatRecords {
+		t.Errorf("the file has format %d, want %d", got, goldenFormatRecords)
 	}
 }
 
@@ -90,61 +83,49 @@ func numberOf(t *testing.T, s *duckdb.Store, text string) (number int64) {
 	return number
 }
 
-// TestCompactionEncodesOldRuns flushes into a file after a cluster upgrade, which must leave its existing rows to
-// compaction. Copies of the file in either format have the same digest.
+// TestCompactionEncodesOldRuns flushes into a file of points, which must leave its existing rows to compaction. A copy
+// by a snapshot, which is not compacted, has the same digest.
 func TestCompactionEncodesOldRuns(t *testing.T) {
-	var upgraded atomic.Bool
-	p := newPairOf(t, duckdb.Options{Features: states.Gate(cluster.Chunks, upgraded.Load)})
-	flush := func(from int64) {
-		c := columns(3, 400, 1)
-		for i := range c.Values {
-			c.Timestamps[i] += from
-			c.Values[i] = 0
-			if i%7 == 3 { // Format 4 loses the sign.
-				c.Values[i] = math.Copysign(0, -1)
-			}
-		}
-		p.append(c)
-		p.flush()
-	}
-	flush(0)
-	flush(hour)
-	var others []*duckdb.Store
-	for want, o := range map[int64]duckdb.Options{
-		goldenFormatPlain: {Features: cluster.Chunks.Level() - 1}, goldenFormat: {Features: cluster.Chunks.Level()},
-	} {
-		s := start(t, newNode(t, o))
-		open(t, s, 0)
-		manifest, _, err := move(t.Context(), p.duck, s, 0)
-		if err == nil {
-			_, err = s.InstallSnapshot(t.Context(), 0, manifest)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		fill(t, s, 0, 3, 3, 100)
-		if got := formatOf(t, s); got != want {
-			t.Errorf("the copy has format %d, want %d", got, want)
-		}
-		others = append(others, s)
-	}
-	upgraded.Store(true)
+	const points = "SELECT count(*) FROM file.points"
+	p := pointsFile.pair(t, duckdb.Options{})
+	before := numberOf(t, p.duck, points)
+	copied := start(t, newNode(t, duckdb.Options{}))
+	open(t, copied, 0)
+	manifest, _, err := move(t.Context(), p.duck, copied, 0)
+	must(t, err)
+	_, err = copied.InstallSnapshot(t.Context(), 0, manifest)
+	must(t, err)
+	fill(t, copied, 0, 3, 3, 100)
 	p.append(columns(3, 3, 100))
 	p.flush()
-	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 800 {
-		t.Errorf("a flush has left %d rows of the old form, want all", got)
+	if got := numberOf(t, p.duck, points); got != before || got == 0 {
+		t.Errorf("a flush has left %d rows of the old form, want all %d", got, before)
 	}
 	if !p.duck.NeedsCompaction(0) {
 		t.Error("the file is not rewritten by itself")
 	}
 	compactFully(t, p.duck, false)
-	if got := numberOf(t, p.duck, "SELECT count(*) FROM file.points"); got != 0 {
+	if got := numberOf(t, p.duck, points); got != 0 {
 		t.Errorf("compaction has left %d rows of the old form", got)
 	}
 	want := p.pin(p.memory)()
-	for _, s := range append(others, p.duck) {
+	for _, s := range []*duckdb.Store{copied, p.duck} {
 		if got := p.pin(s)(); !bytes.Equal(got, want) {
-			t.Errorf("the digest in format %d is %x, in memory %x", formatOf(t, s), got, want)
+			t.Errorf("the digest is %x with %d points, and %x in memory", got, numberOf(t, s, points), want)
 		}
 	}
+}
+
+// TestDeletionBeforeConversion erases parts of runs of points, which keep their form until compaction.
+func TestDeletionBeforeConversion(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Get(t), 4))
+	p := pointsFile.pair(t, duckdb.Options{CacheBytesMax: -1})
+	for range 6 {
+		p.delete(t, r)
+		p.flush()
+		p.compare(-1000 * hour)
+	}
+	checkRollups(t, p.duck, 0)
+	compactFully(t, p.duck, true)
+	p.compare(-1000 * hour)
 }

@@ -103,10 +103,10 @@ func TestClosedShard(t *testing.T) {
 	_, flush := s.Flush(ctx, 1)
 	_, partials := s.Partials(ctx, []shard.ID{0, 1}, q)
 	_, _, latest := s.Latest(ctx, []shard.ID{1}, name, metric.Matchers{})
-	_, digest := s.Digest(1)
+	_, pin := s.PinContent(1)
 	for what, err := range map[string]error{
 		"Append": s.Append(ctx, 1, outbound.Columns{}), "Flush": flush, "Partials": partials, "Latest": latest,
-		"Digest": digest,
+		"PinContent": pin,
 	} {
 		if f := fault.From(err); f == nil || f.Code() != "shard_closed" {
 			t.Errorf("%s of a closed shard: %v, want shard_closed", what, err)
@@ -125,13 +125,17 @@ func TestClosedShard(t *testing.T) {
 
 // TestDigestIsOfContent compares stores that got equal samples in other batches, cuts and flushes.
 func TestDigestIsOfContent(t *testing.T) {
-	digest := func(s *memory.Store) [32]byte {
+	digest := func(s *memory.Store) string {
 		t.Helper()
-		d, err := s.Digest(0)
+		pinned, err := s.PinContent(0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return d
+		d, err := pinned(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(d.Sum)
 	}
 	a, disk := open(t, memory.Options{}), memory.NewDisk()
 	b := open(t, memory.Options{Disk: disk})

@@ -447,29 +447,14 @@ func (s *Store) Walk(id shard.ID, use func(series metric.Series, points []memtab
 	return r.table.Walk(use)
 }
 
-// Digest returns the memtable.Digest of an open shard's content.
-func (s *Store) Digest(id shard.ID) ([32]byte, error) {
-	r, err := s.replica(id)
-	if err != nil {
-		return [32]byte{}, err
-	}
-	return digestOf(context.Background(), r.table.Pin())
-}
-
-// PinContent implements outbound.ShardReader. The digest of series is that of Digest.
+// PinContent implements outbound.ShardReader.
 func (s *Store) PinContent(id shard.ID) (outbound.PinnedContent, error) {
 	r, err := s.replica(id)
 	if err != nil {
 		return nil, err
 	}
 	pinned := r.table.Pin()
-	return func(ctx context.Context, kind outbound.DigestKind) (outbound.ContentDigest, error) {
-		if kind == outbound.DigestByDay {
-			return digestByDay(ctx, pinned)
-		}
-		sum, err := digestOf(ctx, pinned)
-		return outbound.ContentDigest{Sum: sum[:]}, err
-	}, nil
+	return func(ctx context.Context) (outbound.ContentDigest, error) { return digestByDay(ctx, pinned) }, nil
 }
 
 func digestByDay(ctx context.Context, pinned *memtable.Pinned) (outbound.ContentDigest, error) {
@@ -489,19 +474,4 @@ func digestByDay(ctx context.Context, pinned *memtable.Pinned) (outbound.Content
 	})
 	hasher.End()
 	return sums.Digest(), err
-}
-
-func digestOf(ctx context.Context, pinned *memtable.Pinned) ([32]byte, error) {
-	digest, each := memtable.NewDigest(), memtable.NewPointsDigest()
-	var key []byte
-	err := pinned.Walk(func(id catalog.SeriesID, points []memtable.Point) error {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		each.Add(points)
-		key = pinned.Series().AppendKey(key[:0], id)
-		digest.Series(key, each.Sum())
-		return nil
-	})
-	return digest.Sum(), err
 }

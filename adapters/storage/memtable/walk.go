@@ -2,9 +2,6 @@ package memtable
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"hash"
 	"iter"
 	"math"
 	"slices"
@@ -202,59 +199,4 @@ func (t *Table) Pin() *Pinned {
 		})
 	}
 	return p
-}
-
-// Digest is a hash of a shard's logical content. It is equal on all replicas with the same samples in the same order,
-// however they are stored. It is the SHA-256 of a version byte and then, for each series in the order of keys, the
-// key's length, the key and the series' PointsDigest. Numbers are big-endian in 8 bytes. PointsDigests can be computed
-// in any order of series.
-type Digest struct{ hash hash.Hash }
-
-const digestVersion = 2
-
-// NewDigest returns an empty digest.
-func NewDigest() Digest {
-	d := Digest{hash: sha256.New()}
-	d.hash.Write([]byte{digestVersion})
-	return d
-}
-
-// Series adds a series. Its key must be greater than that of the series before. Series without samples must be omitted.
-func (d Digest) Series(key []byte, points [sha256.Size]byte) {
-	var size [8]byte
-	binary.BigEndian.PutUint64(size[:], uint64(len(key)))
-	d.hash.Write(size[:])
-	d.hash.Write(key)
-	d.hash.Write(points[:])
-}
-
-// Sum returns the digest of what was added.
-func (d Digest) Sum() [sha256.Size]byte { return [sha256.Size]byte(d.hash.Sum(nil)) }
-
-// PointsDigest is a hash of one series: the SHA-256 of its samples by time, ties in log order, each as timestamp and
-// value bits, big-endian. A negative zero counts as zero, because the files of some replicas may lose the sign.
-type PointsDigest struct{ hash hash.Hash }
-
-// NewPointsDigest returns an empty digest.
-func NewPointsDigest() PointsDigest { return PointsDigest{hash: sha256.New()} }
-
-// Add adds the next samples.
-func (d PointsDigest) Add(points []Point) {
-	var b [16]byte
-	for _, p := range points {
-		binary.BigEndian.PutUint64(b[:8], uint64(p.At))
-		value := math.Float64bits(p.Value)
-		if p.Value == 0 {
-			value = 0
-		}
-		binary.BigEndian.PutUint64(b[8:], value)
-		d.hash.Write(b[:])
-	}
-}
-
-// Sum returns the digest of the added samples, and resets d.
-func (d PointsDigest) Sum() [sha256.Size]byte {
-	sum := [sha256.Size]byte(d.hash.Sum(nil))
-	d.hash.Reset()
-	return sum
 }

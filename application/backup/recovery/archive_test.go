@@ -65,7 +65,7 @@ func withArchive(t *testing.T) []byte {
 func encoded(t *testing.T, s archive.State) []byte {
 	t.Helper()
 	state := states.New(t, "a")
-	if err := errors.Join(state.SetFormatLevel(cluster.ArchiveEpochs.Level()),
+	if err := errors.Join(state.SetFormatLevel(cluster.LevelMin),
 		state.InheritArchive(s)); err != nil {
 		t.Fatal(err)
 	}

@@ -117,7 +117,7 @@ func (e entries) Replay(_ shard.ID, after uint64, _ time.Duration, apply func([]
 
 // writes returns a log that registers a session and writes so many samples of cpu, with the values 1, 2, ….
 func writes(samples int) entries {
-	log := entries{{Index: 2, Term: 1, Commands: [][]byte{command.EncodeRegister()}}}
+	log := entries{{Index: 2, Term: 1, Commands: [][]byte{command.EncodeRegister(0)}}}
 	for i := 1; i <= samples; i++ {
 		var f command.Frame
 		f.EncodeWrite(command.Identity{}, outbound.Columns{

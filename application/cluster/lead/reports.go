@@ -28,7 +28,7 @@ func (b *Balancer) Reports(context.Context) ([]outbound.HeardReport, error) {
 		latest := b.mu.latest[n.ID()]
 		report := outbound.HeardReport{
 			Node: n.ID(), Age: now - b.mu.heard[n.ID()], Shards: latest.Shards, DiskFree: latest.DiskFree,
-			Version: latest.Version, FormatLevel: latest.FormatLevel, Setup: latest.Setup, Upkeep: latest.Upkeep,
+			Version: latest.Version, FormatLevel: latest.FormatLevel, Upkeep: latest.Upkeep,
 			MakesBackups: latest.MakesBackups,
 		}
 		if agreed && latest.Clock != 0 && report.Age <= SilentAfter {

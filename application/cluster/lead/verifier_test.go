@@ -112,12 +112,11 @@ type archiveNode struct {
 func (n archiveNode) Flush(context.Context) error { return n.archive.flush(n.name) }
 
 func (n archiveNode) DigestAt(
-	ctx context.Context, id shard.ID, mark uint64, kind outbound.DigestKind,
+	ctx context.Context, id shard.ID, mark uint64,
 ) (outbound.ReplicaDigest, error) {
 	digest, err := n.archive.respond(ctx, n.name, id, mark)
-	if days, listed := n.archive.days[n.name]; kind == outbound.DigestByDay {
-		digest.Days, digest.DaysOmitted = days, !listed
-	}
+	days, listed := n.archive.days[n.name]
+	digest.Days, digest.DaysOmitted = days, !listed
 	return digest, err
 }
 
@@ -176,10 +175,6 @@ func TestDaysThatDifferAreNamed(t *testing.T) {
 	whole := []outbound.DayDigest{{Day: 0, Sum: 5}, {Day: 1, Sum: 6}, {Day: 2, Sum: 7}}
 	a.days = map[string][]outbound.DayDigest{
 		"a": whole, "b": whole, "c": {{Day: 1, Sum: 6}, {Day: 2, Sum: 8}, {Day: 9, Sum: 7}},
-	}
-	f("[]") // Nodes of an earlier release may run.
-	if err := a.state.SetFormatLevel(cluster.DayDigests.Level()); err != nil {
-		t.Fatal(err)
 	}
 	f("[1970-01-01 1970-01-03 1970-01-10]")
 	a.days["c"] = nil

@@ -110,7 +110,7 @@ func TestAnAmbiguousMarkIsProposedUnderAnotherNumber(t *testing.T) {
 		)
 		digest := outbound.ReplicaDigest{Index: 9, Digest: []byte("same")}
 		for _, node := range m.nodes {
-			node.EXPECT().DigestAt(gomock.Any(), shard.ID(0), uint64(2), outbound.DigestOfSeries).Return(digest, nil)
+			node.EXPECT().DigestAt(gomock.Any(), shard.ID(0), uint64(2)).Return(digest, nil)
 		}
 		if got, err := v.Verify(t.Context()); err != nil || got.Result != inbound.ReplicasEqual ||
 			got.Shards[0].Index != 9 {
@@ -125,9 +125,9 @@ func TestAReplicaThatLosesEveryMark(t *testing.T) {
 	m.entropy.EXPECT().Uint64().Return(1).Times(2)
 	m.proposer.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).Return(outcome(command.Applied), nil).Times(2)
 	same := outbound.ReplicaDigest{Index: 9, Digest: []byte("same")}
-	m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Return(same, nil).Times(2)
-	m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Return(same, nil).Times(2)
-	m.nodes["c"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+	m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Return(same, nil).Times(2)
+	m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Return(same, nil).Times(2)
+	m.nodes["c"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
 		Return(outbound.ReplicaDigest{}, fault.New(fault.Unavailable, "mark_unknown", "restarted")).Times(2)
 	got, err := v.Verify(t.Context())
 	if err != nil || got.Result != inbound.ReplicasIncomplete {
@@ -147,12 +147,12 @@ func TestTimedOutNodeIsNotCalledAgain(t *testing.T) {
 		m.entropy.EXPECT().Uint64().Return(1).Times(3)
 		m.proposer.EXPECT().Propose(gomock.Any(), gomock.Any(), gomock.Any()).
 			Return(outcome(command.Applied), nil).Times(3)
-		m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+		m.nodes["a"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
 			Return(outbound.ReplicaDigest{}, nil).Times(3)
-		m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+		m.nodes["b"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).
 			Return(outbound.ReplicaDigest{}, nil).Times(3)
-		m.nodes["c"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
-			func(ctx context.Context, _ shard.ID, _ uint64, _ outbound.DigestKind) (outbound.ReplicaDigest, error) {
+		m.nodes["c"].EXPECT().DigestAt(gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
+			func(ctx context.Context, _ shard.ID, _ uint64) (outbound.ReplicaDigest, error) {
 				<-ctx.Done()
 				return outbound.ReplicaDigest{}, context.Cause(ctx)
 			})

@@ -10,7 +10,7 @@ import (
 
 // errUnconfirmed is returned if the leader did not take a confirmed time.
 var errUnconfirmed = fault.New(fault.Conflict, "time_not_confirmed",
-	"the cluster's clocks do not show this time any more, or its leader runs an older version; look at the time again")
+	"the cluster's clocks do not show this time any more; look at the time again")
 
 var errNoTimekeeper = fault.New(fault.Unavailable, "no_leader",
 	"nobody took the confirmed time, because no leader has heard from most nodes; try again")

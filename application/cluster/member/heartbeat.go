@@ -61,8 +61,6 @@ type Host interface {
 	DiskFree() *int64
 	// Upkeep returns the state of the work on the node's sealed files.
 	Upkeep() cluster.Upkeep
-	// Setup returns outbound.NodeReport.Setup.
-	Setup() string
 	// Listed receives the node's address in the cluster state, once that equals Identity.Address and after each change.
 	Listed(address string)
 	// Unreached is called when other nodes stop reaching this one at address, and when they reach it again.
@@ -260,7 +258,7 @@ func (h *Heartbeat) report(state *cluster.State) outbound.NodeReport {
 		Relocations: h.Locator.Relocations(), Version: h.Version, FormatLevel: meta.FormatLevel(),
 		Epoch: h.Sync.Stored(), Settled: h.Leadership.Settled(), Shards: h.Replicas.Shards(),
 		DiskFree: h.Host.DiskFree(), Upkeep: h.Host.Upkeep(), MakesBackups: h.MakesBackups,
-		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(), Setup: h.Host.Setup(),
+		Witness: h.Witness.Seen(), Confirmed: h.takeConfirmed(),
 	}
 	for _, group := range h.Sync.Corrupt() {
 		// A replica whose placement is changing may be replaced already. It is reported later, if it is still there.

@@ -33,10 +33,10 @@ type stateRecord struct {
 	Retention         *retentionRecord    `json:"retention,omitempty"`
 	FormatLevel       cluster.FormatLevel `json:"format_level,omitempty"` // missing: 1
 	Keys              *keysRecord         `json:"keys,omitempty"`         // missing: never changed
-	Documents         []documentRecord    `json:"documents,omitempty"`    // with cluster.Documents
-	Archive           archive.State       `json:"archive,omitzero"`       // with cluster.Archive
+	Documents         []documentRecord    `json:"documents,omitempty"`
+	Archive           archive.State       `json:"archive,omitzero"`
 
-	CountedBelow map[cluster.NodeID]cluster.ReplicaID `json:"counted_below,omitempty"` // with cluster.SizeExemptions
+	CountedBelow map[cluster.NodeID]cluster.ReplicaID `json:"counted_below,omitempty"`
 
 	RestoredAt int64 `json:"restored_at,omitempty"` // Unix microseconds
 }

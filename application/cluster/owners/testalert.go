@@ -55,10 +55,6 @@ func (t Tester) TryNotifying(ctx context.Context) ([]notification.Response, erro
 	tests.Go(func() { routed, routedErr = t.tryRouted(ctx, view.Routers(leader)) })
 	tests.Go(func() { storeErr = t.Store.CheckWrites(ctx) })
 	tests.Wait()
-	// A node of release 5060d31 reports all of its receivers on both paths.
-	results = slices.DeleteFunc(results, func(r notification.Response) bool {
-		return slices.ContainsFunc(routed, func(o notification.Response) bool { return o.Receiver == r.Receiver })
-	})
 	results = append(results, routed...)
 	errs := slices.DeleteFunc([]error{directErr, routedErr}, func(err error) bool {
 		return err == nil || errors.Is(err, ErrNoReceiver)

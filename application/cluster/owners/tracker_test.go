@@ -55,7 +55,6 @@ type node struct {
 	name        string
 	stop        func()
 	elections   chan struct{}
-	legacy      bool
 	diskPeak    time.Duration // grows a little with each report
 	webhook     ownership.Delivery
 	rejects     bool   // the webhook, when this node calls it
@@ -115,9 +114,6 @@ func (w *world) after(d time.Duration, change func()) {
 func (w *world) expect(owner string, cuts, gaps int) {
 	w.t.Helper()
 	for name, n := range w.nodes {
-		if n.legacy {
-			continue
-		}
 		if got := n.Unassigned(group.Kind); got != (gaps > 0) {
 			w.t.Errorf("%s: Unassigned=%v, want %d gaps", name, got, gaps)
 		}
@@ -133,7 +129,6 @@ func (n *node) Status() (s ownership.Status) {
 	n.w.mu.Lock()
 	defer n.w.mu.Unlock()
 	s.Delivery[ownership.Webhook] = n.webhook
-	s.RouterFailover = true
 	n.diskPeak += time.Microsecond
 	s.Disk.Peak = n.diskPeak
 	return s
@@ -167,17 +162,12 @@ func (l link) Ownership(ctx context.Context, known []uint64, seen uint64) (repor
 	w.polls++
 	changed := w.changed
 	to, broken := w.nodes[l.to], w.broken[l.from.name+l.to]
-	legacy := to != nil && to.legacy
 	w.mu.Unlock()
 	switch {
 	case to == nil:
 		return nil, errors.New("connection refused")
 	case broken:
 		return nil, awaitLostPing(ctx)
-	case legacy:
-		return []ownership.Relayed{
-			{Report: ownership.Report{Node: states.ID(w.t, l.to), Legacy: true}, Current: true},
-		}, nil
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -310,13 +300,6 @@ func TestWorkOfADeadNodeIsMissed(t *testing.T) {
 		if !w.nodes["a"].View().Removed(group) {
 			t.Error("the group does not count as removed after the last live node dropped it")
 		}
-	})
-}
-
-func TestLegacyLeaderKeepsItsWork(t *testing.T) {
-	inWorld(t, "bc", func(w *world) {
-		w.after(10*time.Second, func() { w.nodes["a"].legacy = true })
-		w.expect("a", 0, 0)
 	})
 }
 

@@ -114,8 +114,8 @@ func (c *Cursor) list(ctx context.Context, p part, size Size) (parts []part, _ e
 	isRead := func(key string) bool { return key <= p.after }
 	keys := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(c.selector.Keys))), isRead)
 	more := len(c.selector.Keys) == 0
-	// A node of an earlier release may begin at the first key again.
-	for limit := 2*size.Series - 1; more && len(keys) == 0; limit *= 2 {
+	if more {
+		limit := 2*size.Series - 1
 		spec := metric.ListingSpec{
 			Kind: metric.ListSeries, Metric: c.selector.Metric, Matchers: c.selector.Matchers, Limit: limit,
 			Since: p.from, After: cmp.Or(p.after, beforeAllKeys),
@@ -131,7 +131,6 @@ func (c *Cursor) list(ctx context.Context, p part, size Size) (parts []part, _ e
 			return nil, err
 		}
 		more = len(keys) > limit
-		keys = slices.DeleteFunc(keys, isRead)
 	}
 	if len(keys) > 0 {
 		head := part{step: try, from: p.from, to: p.to, after: p.after, series: make([]entry, len(keys))}

@@ -74,7 +74,7 @@ func (a *attempt) computePart(ctx context.Context, q rangefunc.Query) (rangefunc
 	if q.HasMiddles(0) && q.Samples().Selectors()[0].Range.To() >= a.boundary.Dropped {
 		memory := outbound.NewMemoryScope(q.MemoryBudget())
 		table, err := a.chainMiddles(ctx, q.WithMemoryBudget(memory))
-		// An earlier release rejects middles, and so does a node that lacks memory for them.
+		// A node that lacks memory for middles rejects them.
 		if !table.Rejected && !cursor.IsTooLarge(err) {
 			return table, err
 		}

@@ -59,7 +59,7 @@ func localOf(store outbound.ShardReader) *query.Local {
 }
 
 func serviceOf(shards outbound.Reader) *query.Service {
-	return query.New(must(shard.NewMap(1, 1)), shards, query.NewResultMemory(1<<30, nil), cluster.Archive.Level())
+	return query.New(must(shard.NewMap(1, 1)), shards, query.NewResultMemory(1<<30, nil))
 }
 
 // world is a cluster of one shard whose first days are archived. Days are counted from firstDay.
@@ -205,7 +205,7 @@ func (c crowded) ArchivePushdown(ctx context.Context, view archive.View, q range
 	return c.files.ArchivePushdown(ctx, view, q)
 }
 
-// older is the archive on a node of an earlier release, as its client presents it.
+// older is the archive on a node that rejects middles, as one that lacks memory for them does.
 type older struct{ outbound.ArchiveReader }
 
 func (o older) ArchivePushdown(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {

@@ -326,7 +326,7 @@ func TestClosedDaysAreNotBackfilled(t *testing.T) {
 	g, at := oneRule()
 	r, state := newRig(t, g), states.New(t, "a")
 	closed := archive.State{Settings: archive.Settings{URL: "/archive"}, Closing: archive.DayOf(stamp(at)) - 1}
-	if err := errors.Join(state.SetFormatLevel(cluster.Archive.Level()), state.InheritArchive(closed)); err != nil {
+	if err := errors.Join(state.SetFormatLevel(cluster.LevelMin), state.InheritArchive(closed)); err != nil {
 		t.Fatal(err)
 	}
 	r.config.View = meta.NewView(state)

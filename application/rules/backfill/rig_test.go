@@ -145,8 +145,8 @@ type recordRange = func(
 func (r *rig) logWrites(start time.Time) *[]string {
 	var log []string
 	record := func(_ context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-		if req.Rule != write.KeepValues || !req.Special {
-			r.t.Error("a write is not idempotent, or does not allow stale markers")
+		if req.Rule != write.KeepValues {
+			r.t.Error("a write is not idempotent")
 		}
 		for _, o := range req.Observations {
 			s := o.At(0)

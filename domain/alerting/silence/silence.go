@@ -28,9 +28,6 @@ type Matcher struct {
 	Negated     bool `json:"Unlike"`
 }
 
-// IsLong reports whether nodes of format level 4 may be unable to compile m.
-func (m Matcher) IsLong() bool { return m.IsRegex && metric.IsLongPattern(m.Value) }
-
 // Compile returns a function that reports whether a label value satisfies m. Scrapes turn le="1" into "1.0", so
 // the spelling of a bound does not count, and a silence from Prometheus 2's Alertmanager keeps matching.
 func (m Matcher) Compile() (func(string) bool, error) {

@@ -36,11 +36,11 @@ type Selector struct {
 	Matchers metric.Matchers
 	Range    calendar.TimeRange
 	// Newest is set when only the newest sample or payload in Range is needed for each series. The result may still
-	// contain others, as it does from an older node.
+	// contain others.
 	Newest bool
 	// Windows are the parts of Range that are needed. The result may also have samples between them.
 	Windows Windows
-	// Keys, unless empty, are the keys of the only series that are needed. Nodes of release 078e8c6 return all.
+	// Keys, unless empty, are the keys of the only series that are needed.
 	Keys []string
 }
 
@@ -183,7 +183,7 @@ func (q Query) MemoryBudget() aggregate.MemoryBudget { return q.memory }
 
 // Deferring returns q with its result limited to about this many inline samples. Further series are deferred: they have
 // a Summary instead of columns, and the caller reads them later by their Keys, so a result of any size can be streamed.
-// With 0 nothing is deferred. Nodes of release 078e8c6 defer nothing.
+// With 0 nothing is deferred.
 func (q Query) Deferring(samples int) Query {
 	q.inlineMax = samples
 	return q

@@ -2600,18 +2600,18 @@ func (c *MockNodeClaimCall) DoAndReturn(f func(context.Context, shard.ID, []byte
 }
 
 // DigestAt mocks base method.
-func (m *MockNode) DigestAt(ctx context.Context, id shard.ID, mark uint64, kind outbound.DigestKind) (outbound.ReplicaDigest, error) {
+func (m *MockNode) DigestAt(ctx context.Context, id shard.ID, mark uint64) (outbound.ReplicaDigest, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "DigestAt", ctx, id, mark, kind)
+	ret := m.ctrl.Call(m, "DigestAt", ctx, id, mark)
 	ret0, _ := ret[0].(outbound.ReplicaDigest)
 	ret1, _ := ret[1].(error)
 	return ret0, ret1
 }
 
 // DigestAt indicates an expected call of DigestAt.
-func (mr *MockNodeMockRecorder) DigestAt(ctx, id, mark, kind any) *MockNodeDigestAtCall {
+func (mr *MockNodeMockRecorder) DigestAt(ctx, id, mark any) *MockNodeDigestAtCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "DigestAt", reflect.TypeOf((*MockNode)(nil).DigestAt), ctx, id, mark, kind)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "DigestAt", reflect.TypeOf((*MockNode)(nil).DigestAt), ctx, id, mark)
 	return &MockNodeDigestAtCall{Call: call}
 }
 
@@ -2627,13 +2627,13 @@ func (c *MockNodeDigestAtCall) Return(arg0 outbound.ReplicaDigest, arg1 error) *
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockNodeDigestAtCall) Do(f func(context.Context, shard.ID, uint64, outbound.DigestKind) (outbound.ReplicaDigest, error)) *MockNodeDigestAtCall {
+func (c *MockNodeDigestAtCall) Do(f func(context.Context, shard.ID, uint64) (outbound.ReplicaDigest, error)) *MockNodeDigestAtCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockNodeDigestAtCall) DoAndReturn(f func(context.Context, shard.ID, uint64, outbound.DigestKind) (outbound.ReplicaDigest, error)) *MockNodeDigestAtCall {
+func (c *MockNodeDigestAtCall) DoAndReturn(f func(context.Context, shard.ID, uint64) (outbound.ReplicaDigest, error)) *MockNodeDigestAtCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

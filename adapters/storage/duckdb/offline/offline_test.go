@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/folder"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
-	"github.com/raftmetrics/raftmetrics/application/cluster/meta"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -35,7 +34,6 @@ func must(t *testing.T, err error) {
 func options(directory, cluster string) duckdb.Options {
 	return duckdb.Options{
 		Directory: directory, Cluster: cluster, MemoryBytesMax: memoryBytes, Threads: 1, CacheBytesMax: -1,
-		Features: meta.FormatLevel(),
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -34,7 +33,6 @@ func valueAt(at int64) float64 { return rand.New(rand.NewPCG(1, uint64(at))).Flo
 func history(t *testing.T) string {
 	t.Helper()
 	o := options(t.TempDir(), "old")
-	o.Features = cluster.FormatLevel(5)
 	s, err := duckdb.New(o)
 	must(t, err)
 	_, err = s.Open(t.Context(), 0)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/offline"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
@@ -20,7 +19,7 @@ const sealedDays, daySamples = 3, 2000
 func sealedHistory(t *testing.T) (directory, head string) {
 	t.Helper()
 	o := options(t.TempDir(), "old")
-	o.Features, o.SealBytes = cluster.SealedFiles.Level(), daySamples*15
+	o.SealBytes = daySamples * 15
 	s, err := duckdb.New(o)
 	must(t, err)
 	_, err = s.Open(t.Context(), 0)

@@ -54,9 +54,7 @@ type simulatedShard struct {
 func newShard(t *testing.T) *simulatedShard {
 	t.Helper()
 	s := &simulatedShard{t: t, content: map[runKey]samples{}, diskBytes: 1 << 50, steps: map[plan.Kind]int{}}
-	s.Options = plan.Options{
-		Format: shardfile.FormatRecords, MaySeal: true, SealBytes: sealBytes, RewriteFreeBytesMin: 256 << 10,
-	}
+	s.Options = plan.Options{SealBytes: sealBytes, RewriteFreeBytesMin: 256 << 10}
 	s.Head.Format = shardfile.FormatSealed
 	s.Disk.ReserveBytes = reserveBytes
 	s.SinceRewriteFailed = time.Hour

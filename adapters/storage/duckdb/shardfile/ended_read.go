@@ -134,22 +134,6 @@ func (t EndedTable) Hashes(ctx context.Context, use func(uint32)) error {
 	})
 }
 
-// EachKey calls use for all series of the file, active or ended, in the order of their keys. A key is valid until use
-// returns. DuckDB sorts on disk what does not fit into its memory.
-func (t EndedTable) EachKey(ctx context.Context, use func(id catalog.SeriesID, key []byte) error) error {
-	text := "SELECT series_id, key FROM " + t.Catalog + ".ended UNION ALL SELECT id, key FROM " + t.Catalog +
-		".series ORDER BY key"
-	return t.Stream(ctx, text, nil, func(chunk engine.DataChunk) error {
-		keys := chunk.Blobs(1)
-		for row, id := range chunk.Int64s(0) {
-			if err := use(catalog.SeriesID(id), keys[row].Bytes()); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
 // LoadEvicted restores the summaries of the ended series, after LoadSeries. It does not read the series themselves.
 func LoadEvicted(ctx context.Context, c *engine.Conn, database string, table *memtable.Table) error {
 	summaries, err := readEvicted(ctx, c, database)

@@ -174,7 +174,7 @@ func (w *endedWriter) findFirst(ended []catalog.Ended) (map[catalog.SeriesID]int
 	for _, e := range ended {
 		first[e.ID], low, high = e.Last, min(low, e.ID), max(high, e.ID)
 	}
-	for _, f := range formsOf(append(w.runsIn(Always), Run{Form: w.format.form()})) { // also of the runs just written
+	for _, f := range formsOf(append(w.runsIn(Always), Run{Form: AsChunks})) { // also of the runs just written
 		text := "SELECT series_id, min(since), " + f.countSQL() + " FROM " + f.Table(w.database) +
 			" WHERE series_id >= $1 AND series_id <= $2 AND " +
 			"series_id IN (SELECT unnest($3::BIGINT[])) GROUP BY series_id"

@@ -29,20 +29,19 @@ type Format int64
 const (
 	// formatWithoutPages is the format of release 301cb36. Opening such a file upgrades it.
 	formatWithoutPages Format = 3
-	// FormatPlain can be read by cluster members of any format level.
+	// FormatPlain has only runs AsPoints. The first write upgrades a file below FormatRecords.
 	FormatPlain Format = 4
-	// FormatChunks has runs AsChunks, which may lack hours. Files get it once all members read it. No release wrote
-	// format 5.
+	// FormatChunks has runs AsChunks, which may lack hours. No release wrote format 5.
 	FormatChunks Format = 6
-	// FormatEnded has the index of ended series. A file gets it with its first ended series.
+	// FormatEnded has the index of ended series.
 	FormatEnded Format = 7
-	// FormatRecords may have chunks of records. Files get it once all members read it.
+	// FormatRecords may have chunks of records.
 	FormatRecords Format = 8
 	// FormatSealed is a head with a manifest of sealed files. A file gets it with its first seal.
 	FormatSealed Format = 9
 )
 
-// form returns the form in which new runs are written.
+// form returns the newest form that a file may have.
 func (f Format) form() Form {
 	if f >= FormatChunks {
 		return AsChunks

@@ -85,7 +85,7 @@ const deadlineOf = (path) => (/^\/(aggregate|samples|sql|api\/v1\/query)/.test(p
 
 let scopes = null; // of the token, as the last health report has named them
 
-// isReadOnly reports whether the token is known to change nothing. Older nodes do not tell.
+// isReadOnly reports whether the token is known to change nothing.
 export const isReadOnly = () => scopes !== null && !scopes.split(",").includes("admin");
 
 // send is the only function that sends the token.

@@ -1,6 +1,5 @@
 // @ts-check
-// Applies the regular expression of a variable to its values. choices.js runs this module as a worker. So do the open
-// pages of earlier releases, which rely on its path and its messages.
+// Applies the regular expression of a variable to its values. choices.js runs this module as a worker.
 
 /**
  * extract keeps the lines that match. A group selects a part of them, and groups named text and value one part to

@@ -4,7 +4,7 @@
 import { nodeURL } from "../base/api.js";
 import { units } from "../base/format.js";
 import { Job, clock } from "./job.js";
-import { hasPlaceholders, savedDashboard, savedDashboards } from "./saved.js";
+import { savedDashboard, savedDashboards } from "./saved.js";
 
 /**
  * @typedef {{ name: string, revision: number, charts: SavedChart[], variables?: Variable[] }} Dashboard
@@ -50,8 +50,7 @@ async function catchUp(board, signal) {
     board.showGone();
     return;
   }
-  const isSame = stored.revision === shown.revision && hasPlaceholders(stored) === hasPlaceholders(shown);
-  if (hasPlaceholders(stored) || (isSame && !board.isGone)) return; // an older node may have responded
+  if (stored.revision === shown.revision && !board.isGone) return;
   if (stored.name !== shown.name) localStorage.setItem(renamingKey(shown.name), stored.name);
   board.adopt(stored);
 }
@@ -64,7 +63,7 @@ async function catchUp(board, signal) {
  */
 export function successorOf(gone, all) {
   const contentOf = (/** @type {Dashboard} */ { charts, variables = [] }) => JSON.stringify([charts, variables]);
-  if (gone.charts.length === 0 || hasPlaceholders(gone)) return undefined;
+  if (gone.charts.length === 0) return undefined;
   return all.filter((one) => one.revision > gone.revision && contentOf(one) === contentOf(gone))
     .sort((a, b) => b.revision - a.revision)[0];
 }

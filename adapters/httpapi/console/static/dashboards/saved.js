@@ -4,7 +4,6 @@ import { request } from "../base/api.js";
 import { versionMax, versionOf } from "../query/query.js";
 
 const attemptsMax = 3; // if others change the dashboard concurrently
-const olderNode = "This node has an older release, which lacks a setting of a panel. Save it after the upgrade.";
 
 // dashboardPath returns the path of a dashboard in the API.
 export const dashboardPath = (name) => `/dashboards/${encodeURIComponent(name)}`;
@@ -32,14 +31,13 @@ export async function updateDashboard(name, edit) {
   for (let attempt = 1; ; attempt++) {
     const latest = (await savedDashboard(name)) ?? { name, revision: 0, charts: [] };
     const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
-    // An older node rejects this field, and so stores no settings that its console would drop.
+    // Without the version, the node rejects a change that removes newer settings.
     const needed = body.charts.map(({ questions }) => versionOf(questions));
     const version = Math.min(versionMax, Math.max(latest.version ?? 0, ...needed));
     if (version > 0) body.version = version;
     try {
       return await request(dashboardPath(name), { method: "PUT", body });
     } catch (failure) {
-      if (failure.code === "invalid_json" && body.version) throw new Error(olderNode);
       if (failure.code !== "document_changed" || attempt === attemptsMax) throw failure;
     }
   }
@@ -53,14 +51,10 @@ export function saveAs(name, { charts = [], variables, omitted, imported, versio
   });
 }
 
-// hasPlaceholders reports whether a dashboard was read from a node whose release lacks some of its settings.
-export const hasPlaceholders = ({ charts }) => charts.some(({ questions }) => questions === "");
-
 // renameDashboard deletes the original only after its copy is stored, so a failure leaves both.
 export async function renameDashboard(from, to) {
   if (from === to) return;
   const original = await request(dashboardPath(from));
-  if (hasPlaceholders(original)) throw new Error(olderNode);
   await saveAs(to, original);
   try {
     const { revision } = await request(dashboardPath(from));
