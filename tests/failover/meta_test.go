@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -28,7 +29,7 @@ type metaRequest struct{ name, method, path, body string }
 
 var metaRequests = []metaRequest{
 	{"list dashboards", http.MethodGet, "/dashboards", ""},
-	{"save a dashboard", http.MethodPut, "/dashboards/usage", `{"title":"#","charts":[]}`},
+	{"save a dashboard", http.MethodPut, "/dashboards/usage", `{"charts":[{"title":"#","questions":"metric=load"}]}`},
 	{"list silences", http.MethodGet, "/api/v2/silences", ""},
 	{"list rule files", http.MethodGet, "/rules", ""},
 	{"SQL", http.MethodPost, "/sql", "SELECT count(*) FROM temperature"},
@@ -145,10 +146,10 @@ func (e metaEvent) measure(victim *machine) string {
 	clients.Wait()
 
 	all, failed := slices.Concat(outcomes...), 0
-	var slowest, slowestLater time.Duration
+	slowest := slices.MaxFunc(all, func(a, b metaOutcome) int { return cmp.Compare(a.took, b.took) })
+	var slowestLater time.Duration
 	for _, o := range all {
 		isLater := o.age >= brokenGrace && e.grace != 0
-		slowest = max(slowest, o.took)
 		if isLater {
 			slowestLater = max(slowestLater, o.took)
 		}
@@ -159,5 +160,6 @@ func (e metaEvent) measure(victim *machine) string {
 			t.Errorf("%s: %q began after %v, took %v: %v", e.name, o.name, o.age, o.took, o.err)
 		}
 	}
-	return fmt.Sprintf("%d of %d | %.2f s | %.2f s", failed, len(all), slowest.Seconds(), slowestLater.Seconds())
+	return fmt.Sprintf("%d of %d | %.2f s (%s, at %.1f s) | %.2f s",
+		failed, len(all), slowest.took.Seconds(), slowest.name, slowest.age.Seconds(), slowestLater.Seconds())
 }
