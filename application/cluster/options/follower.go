@@ -35,13 +35,14 @@ type Option interface {
 	InForce(state *cluster.State) string
 	// Original returns the value with which the cluster was founded, or "" if a command has replaced it.
 	Original(founding, state *cluster.State) string
-	// Extend applies as much of the change from the previous value as only keeps more data.
+	// Extend applies as much of the change from the previous value, which may be "", as only keeps more data.
 	Extend(ctx context.Context, state *cluster.State, previous string) error
 	// Command returns the command that applies the change from the previous value, or "" if it is in force.
 	Command(state *cluster.State, previous string) string
 }
 
-// Store keeps, by their names, the values of the options that the node has dealt with.
+// Store keeps, by their names, the values of the options that the node has dealt with. An option that the node has
+// never had is "", so that adding it is a change.
 type Store interface {
 	// Options returns what SaveOptions has stored, or nil.
 	Options() (map[string]string, error)
@@ -149,7 +150,7 @@ func (f *Follower) apply(ctx context.Context, recorded map[string]string) error 
 		if !isRecorded {
 			previous = o.Original(f.config.Founding, before)
 		}
-		if previous == "" || previous == o.Value() {
+		if !isRecorded && (previous == "" || previous == o.Value()) {
 			continue
 		}
 		if err := o.Extend(ctx, f.config.Cluster.State(), previous); err != nil {
@@ -174,7 +175,8 @@ func (f *Follower) record(recorded map[string]string) map[string]string {
 	values := map[string]string{}
 	maps.Copy(values, recorded)
 	for _, o := range f.config.Options {
-		if o.Value() != "" && f.commandForChange(o) == "" {
+		_, isRecorded := recorded[o.Name()]
+		if (o.Value() != "" || !isRecorded) && f.commandForChange(o) == "" {
 			values[o.Name()] = o.Value()
 		}
 	}
@@ -227,7 +229,7 @@ func (f *Follower) FindIgnored(name string) string {
 			continue
 		}
 		if command := o.Command(f.config.Cluster.State(), o.Value()); command != "" {
-			return f.describe(o, "a command or a restore has overridden it", command)
+			return f.describe(o, "a command, a restore or another node's option has overridden it", command)
 		}
 	}
 	return ""

@@ -188,6 +188,33 @@ func TestShorterRetentionNeedsACommand(t *testing.T) {
 	})
 }
 
+func TestAddedOptionIsAChange(t *testing.T) {
+	f := func(option, wantPolicy, wantCommand string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(t, "0", 0)
+			n.restartWith("", "0", "")
+			n.command("30d,billing_*=0", 0)
+			for range 2 {
+				n.restartWith(option, wantPolicy, wantCommand)
+			}
+		})
+	}
+	f("1y", "365d,billing_*=0", "")
+	f("30d", "30d,billing_*=0", "")
+	f("7d", "30d,billing_*=0", "retention set 7d 'billing_*=0'")
+}
+
+func TestLongerRuleAppliesBesideAShorterOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const before = "30d,billing_*=90d,debug_*=7d"
+		n := newNode(t, before, 0)
+		n.restartWith(before, before, "")
+		n.restartWith("30d,billing_*=1y,debug_*=3d", "30d,billing_*=365d,debug_*=7d",
+			"retention set 30d 'billing_*=365d' 'debug_*=3d'")
+	})
+}
+
 func TestUnchangedOptionUndoesNoCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "30d", 0)

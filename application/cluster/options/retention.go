@@ -51,6 +51,7 @@ func (r Retention) Original(founding, state *cluster.State) string {
 }
 
 // Extend implements Option. It applies the default period and the rules separately, each unless it could expire more.
+// Of such rules it still applies the longer periods.
 func (r Retention) Extend(ctx context.Context, state *cluster.State, previous string) error {
 	policy := state.Retention()
 	extended := r.wanted(policy, previous)
@@ -58,12 +59,24 @@ func (r Retention) Extend(ctx context.Context, state *cluster.State, previous st
 		extended.Default = policy.Default
 	}
 	if !extended.KeepsAllOf(policy) {
-		extended.Rules = policy.Rules
+		extended.Rules = lengthen(policy.Rules, extended.Rules)
 	}
 	if extended.Equal(policy) {
 		return nil
 	}
 	return r.Admin.SetRetention(ctx, extended)
+}
+
+// lengthen returns the rules, each with the period that wanted has for its pattern if that is longer.
+func lengthen(rules, wanted []metric.RetentionRule) []metric.RetentionRule {
+	rules = slices.Clone(rules)
+	for i, rule := range rules {
+		j := slices.IndexFunc(wanted, func(w metric.RetentionRule) bool { return w.Pattern == rule.Pattern })
+		if j >= 0 && metric.IsLongerRetention(wanted[j].Keep, rule.Keep) {
+			rules[i] = wanted[j]
+		}
+	}
+	return rules
 }
 
 // Command implements Option.
