@@ -81,6 +81,13 @@ func (o Observer) BackupEnded(began time.Time, err error) {
 			Msg("scheduled backup made, but its folder has a problem")
 		return
 	}
+	if err != nil && fault.From(err).Code() == "backup_unerased" {
+		o.Logger.Warn().
+			Err(err).
+			Str("directory", o.BackupDir).
+			Msg("scheduled backup made, but it may hold deleted samples")
+		return
+	}
 	if err != nil {
 		o.Logger.Error().Err(err).Str("directory", o.BackupDir).Msg("the scheduled backup failed; it is tried again")
 		return
