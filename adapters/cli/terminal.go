@@ -1,9 +1,6 @@
 package cli
 
-import (
-	"github.com/mattn/go-isatty"
-	"golang.org/x/term"
-)
+import "golang.org/x/term"
 
 // columnsDefault is the width of a terminal that does not report one.
 const columnsDefault = 80
@@ -13,7 +10,7 @@ type descriptor interface{ Fd() uintptr }
 // IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(stream any) bool {
 	file, ok := stream.(descriptor)
-	return ok && isatty.IsTerminal(file.Fd())
+	return ok && term.IsTerminal(int(file.Fd()))
 }
 
 // Columns returns the width of a terminal.

@@ -29,7 +29,7 @@ const hour = int64(3_600_000)
 func serve(t *testing.T, change func(*tsdb.Options)) *tsdb.DB {
 	t.Helper()
 	o := tsdb.DefaultOptions()
-	o.WALSegmentSize = 4 * pageBytes // so that there are several, and checkpoints
+	o.WALSegmentSize = 128 << 10 // so that there are several, and checkpoints
 	o.OutOfOrderTimeWindow = 3 * hour
 	change(o)
 	db, err := tsdb.Open(t.TempDir(), nil, nil, o, nil)

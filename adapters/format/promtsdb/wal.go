@@ -1,6 +1,7 @@
 package promtsdb
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb/wlog"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -24,6 +26,7 @@ const (
 	// wblDir holds the log of out-of-order samples.
 	wblDir           = "wbl"
 	checkpointPrefix = "checkpoint."
+	readBytes        = 128 << 10
 )
 
 // writeAheadLog is a log of the server: the samples that are in no block yet, and some that are. Its memory use grows
@@ -31,7 +34,6 @@ const (
 type writeAheadLog struct {
 	name  string
 	files []segment
-	in    *recordReader
 	from  int64 // in-order samples before this are in blocks
 }
 
@@ -85,8 +87,7 @@ func openWAL(path, name string) (_ *writeAheadLog, err error) {
 			return nil, err
 		}
 	}
-	r.in, err = newRecordReader()
-	return r, err
+	return r, nil
 }
 
 // add opens the segments in a directory, starting at number first.
@@ -179,15 +180,11 @@ func (r *writeAheadLog) eachRecord(
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		r.in.reset(f)
-		for {
-			text, err := r.in.next()
-			if errors.Is(err, io.EOF) || errors.Is(err, errTorn) && f.active {
-				break
-			}
-			if err == nil {
-				err = use(text)
-			}
+		in := &endReader{from: bufio.NewReaderSize(f, readBytes)}
+		records := wlog.NewReader(in)
+		for records.Next() {
+			text := records.Record()
+			err := use(text)
 			if used, ok := errors.AsType[callbackError](err); ok {
 				return used.error
 			}
@@ -199,6 +196,22 @@ func (r *writeAheadLog) eachRecord(
 				return err
 			}
 		}
+		// A server that runs, or has crashed, may have written only a part of its last record.
+		if err := records.Err(); err != nil && (!f.active || !in.ended) {
+			return damaged(r, filepath.Base(f.Name())+": "+err.Error())
+		}
 	}
 	return nil
+}
+
+// endReader notes that a read has reached the end, by which a torn record differs from a damaged one.
+type endReader struct {
+	from  io.Reader
+	ended bool
+}
+
+func (r *endReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.ended = errors.Is(err, io.EOF)
+	return n, err
 }

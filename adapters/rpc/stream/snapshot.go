@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/frame"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
@@ -71,14 +73,14 @@ type SnapshotSender struct {
 	local   outbound.Node
 	sending chan struct{} // semaphore for transfers to replicas
 	backups chan struct{}
-	limiter rateLimiter
+	limiter *rate.Limiter // of the bytes of all transfers
 }
 
 // NewSnapshotSender returns a sender for the snapshots of source and for new ones that this node creates. Its total
 // throughput is limited to bytesPerSecond, which must be positive.
 func NewSnapshotSender(source SnapshotSource, local outbound.Node, bytesPerSecond int64) *SnapshotSender {
 	return &SnapshotSender{
-		source: source, local: local, limiter: rateLimiter{bytesPerSecond: bytesPerSecond},
+		source: source, local: local, limiter: rate.NewLimiter(rate.Limit(bytesPerSecond), chunkBytes),
 		sending: make(chan struct{}, SnapshotsSentMax), backups: make(chan struct{}, SnapshotsSentMax),
 	}
 }
@@ -146,7 +148,7 @@ func (s *SnapshotSender) send(ctx context.Context, w *snapshotWriter, data io.Re
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		if err := s.limiter.wait(ctx, int64(n)); err != nil {
+		if err := s.limiter.WaitN(ctx, n); err != nil {
 			return err
 		}
 		if err := w.write(frame.SnapshotChunk, buf[:n]); err != nil {
@@ -160,7 +162,7 @@ type snapshotRequest struct {
 	Shard    shard.ID `json:"shard"`
 	Manifest []byte   `json:"manifest,omitempty"`
 	New      bool     `json:"new,omitempty"` // create a snapshot; there is no manifest
-	// Omit has the checksums of the sealed files that a new snapshot's data leaves out. Since format level 7.
+	// Omit has the checksums of the sealed files that a new snapshot's data leaves out.
 	Omit [][]byte `json:"omit,omitempty"`
 }
 
@@ -194,36 +196,4 @@ type snapshotFailure struct {
 	Kind    fault.Kind `json:"kind"`
 	Code    string     `json:"code"`
 	Message string     `json:"message"`
-}
-
-// rateLimiter limits the total throughput of all transfers.
-type rateLimiter struct {
-	bytesPerSecond int64
-	mu             struct {
-		sync.Mutex
-		free time.Time // when the next bytes may be sent
-	}
-}
-
-// wait blocks until n more bytes may be sent.
-func (p *rateLimiter) wait(ctx context.Context, n int64) error {
-	p.mu.Lock()
-	now := time.Now()
-	if p.mu.free.Before(now) {
-		p.mu.free = now
-	}
-	delay := p.mu.free.Sub(now)
-	p.mu.free = p.mu.free.Add(time.Duration(n * int64(time.Second) / p.bytesPerSecond))
-	p.mu.Unlock()
-	if delay == 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(delay)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

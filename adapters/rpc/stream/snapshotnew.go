@@ -26,7 +26,7 @@ type snapshotOffer struct {
 	Bytes   int64         `json:"bytes"`
 	SHA256  []byte        `json:"sha256"`
 	Samples int64         `json:"samples"`
-	Sealed  []offeredFile `json:"sealed,omitempty"` // since format level 7
+	Sealed  []offeredFile `json:"sealed,omitempty"`
 	// Unerased is that of outbound.ShardSnapshot.
 	Unerased string `json:"unerased,omitempty"`
 }
