@@ -13,6 +13,11 @@ BASE_TAGS = pebblegozstd
 HAS_GO := $(shell command -v $(GO) 2>/dev/null)
 export GOFLAGS := $(filter-out -tags=%,$(if $(HAS_GO),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS))) -tags=$(BASE_TAGS)
 IS_LINUX = $(filter Linux,$(shell uname))
+# DuckDB exports its symbols for extensions, which are never loaded. Without them the linker drops 13 MB. The Dockerfile
+# and tests/support/node/nodetest have the same flag.
+ifneq ($(IS_LINUX),)
+UNEXPORT = -extldflags=-Wl,--exclude-libs,ALL,--gc-sections
+endif
 
 .PHONY: help
 help: ## list these targets; CONTRIBUTING.md explains .ci/run and .ci/long, which have the other checks
@@ -28,7 +33,7 @@ build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omi
 			echo "Go $$used has known vulnerabilities: for production, build with $$patched or later (see SECURITY.md)" >&2; \
 		fi; \
 	done
-	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(STAMP)' -o bin/raftmetrics .
+	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
 # zsh and dash do not expand PREFIX=~/.local.
@@ -67,7 +72,7 @@ package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd (
 	$(if $(IS_LINUX),,$(error the package can only be built on Linux, such as in the container golang:1.26-bookworm))
 	@rm -rf bin/raftmetrics_*.deb bin/package/_manual
 	deploy/manual.sh bin/package/_manual
-	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -gcflags=all=-dwarf=false -ldflags '-s -w $(STAMP)' -o bin/package/raftmetrics .
+	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -gcflags=all=-dwarf=false -ldflags '-s -w $(UNEXPORT) $(STAMP)' -o bin/package/raftmetrics .
 	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	libc=$$(readelf --version-info bin/package/raftmetrics | grep -o 'GLIBC_[0-9.]*') && \
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) LIBC=$$(echo "$$libc" | sort -V | tail -n 1 | cut -d _ -f 2) \

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -82,12 +83,16 @@ func build() (folder string, err error) {
 	if err != nil {
 		return "", err
 	}
+	linking := "-ldflags=-s -w"
+	if runtime.GOOS == "linux" { // as in the Makefile
+		linking += " -extldflags=-Wl,--exclude-libs,ALL,--gc-sections"
+	}
 	install := exec.Command(
 		"go",
 		"install",
 		"-buildvcs=false",
 		"-tags=clockoffset,hangs,pebblegozstd",
-		"-ldflags=-s -w",
+		linking,
 		"github.com/raftmetrics/raftmetrics",
 	)
 	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(server))
