@@ -21,7 +21,8 @@ func (g *generator) metric() *metrics.Metric {
 	if g.unescaped && m.GetName() == "" {
 		m.Name = "named"
 	}
-	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, 0) // Prometheus stores deltas in another way.
+	// Deltas are missing, since Prometheus has no equivalent of how they are stored.
+	temporality := pick(g, cumulative, cumulative, cumulative, cumulative, cumulative, 0)
 	switch g.IntN(6) {
 	case 0:
 		m.Data = &metrics.Metric_Gauge{Gauge: &metrics.Gauge{DataPoints: several(g, 4, g.numberPoint)}}

@@ -50,8 +50,8 @@ func pin(t *testing.T, s outbound.Storage) func() []byte {
 	}
 }
 
-// TestEndedSeriesLeaveMemory ends the series of a file whose format has no index of them. A digest that was pinned while
-// they were evicted is the same after they have returned.
+// TestEndedSeriesLeaveMemory ends the series of a file whose format has no index of them. A digest that was pinned
+// while they were evicted is the same after they have returned.
 func TestEndedSeriesLeaveMemory(t *testing.T) {
 	n := oldFile{name: filepath.Base(goldenFile(goldenFormatPlain))}.startOn(t, duckdb.Options{})
 	s := n.store
