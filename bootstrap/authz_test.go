@@ -180,6 +180,7 @@ var attempts = map[string][]attempt{
 	"GET /api/v2/buckets":  {{"/api/v2/buckets", "", ok, false}},
 	"POST /api/v2/buckets": {{"/api/v2/buckets", `{"name":"x"}`, created, false}},
 
+	"GET /alerts/notifications": {{"/alerts/notifications", "", rejected, false}},
 	"POST /alerts/test":           {{"/alerts/test", "", rejected, false}},
 	"GET /api/v2/status":          {{"/api/v2/status", "", ok, false}},
 	"GET /api/v2/receivers":       {{"/api/v2/receivers", "", ok, false}},

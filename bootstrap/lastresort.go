@@ -21,7 +21,7 @@ func (m *member) buildLastResort(mon *monitor) {
 		Clock:     m.clock, Timer: n.clock.Beat(), Observer: n.events, Store: n.identity,
 	}
 	if n.webhook != nil {
-		c.Webhook = n.webhook
+		c.Webhook = n.webhook.WithHistory(mon.notifying.history)
 	}
 	mon.pager = lastresort.New(c)
 }

@@ -31,6 +31,7 @@ type notifying struct {
 	managers  alertmanagers.Sender
 	store     *ledger.Ledger
 	inFlight  *delivery.InFlight
+	history   *delivery.History
 	notifier  *notify.Notifier
 	heartbeat *notify.Heartbeat
 }
@@ -91,6 +92,9 @@ func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	n, parts := m.node, &notifying{}
 	store := ledger.New(m.ownRecorder(), m.writer, m.queries.For(workload.State), m.clock)
 	parts.inFlight = &delivery.InFlight{Self: n.self().ID(), Owners: m.owners, Clock: m.clock}
+	parts.history = delivery.NewHistory(delivery.HistoryConfig{
+		Node: n.self().ID().String(), Store: store, Clock: m.clock, Timer: n.clock, Observer: n.events,
+	})
 	c := notify.Config{
 		Alertmanagers: &parts.managers, Ledger: store, Store: store, Silencer: m.silences, InFlight: parts.inFlight,
 		Groups: notify.Groups{
@@ -104,7 +108,7 @@ func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 		c.Handover = owners.Handover
 	}
 	if n.webhook != nil {
-		c.Webhook = n.webhook
+		c.Webhook = n.webhook.WithHistory(parts.history)
 	}
 	if n.config.AlertTrial {
 		parts.managers.Trial = true
@@ -154,10 +158,15 @@ func (c monitoringConfiguration) ClusterFailures() []target.NodeFailures {
 type notificationsPort struct {
 	*silences
 	owners.Tester
+	delivery.HistoryReader
 }
 
 func (m *member) notificationsPort() notificationsPort {
-	return notificationsPort{m.silences, owners.Tester{Tracker: m.owners, Store: m.prober()}}
+	// Clients read the history in their own class, so that they take no memory or slots from alerting.
+	store := ledger.New(nil, nil, m.queries, m.clock)
+	return notificationsPort{
+		m.silences, owners.Tester{Tracker: m.owners, Store: m.prober()}, delivery.HistoryReader{Store: store},
+	}
 }
 
 type silences = notify.Silences

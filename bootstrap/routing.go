@@ -51,6 +51,7 @@ func (m *member) buildRouting(mon *monitor) {
 	})
 	mon.router = &router.Router{
 		Source: &n.routes, Silencer: m.silences, Clock: m.clock, Logger: n.slogger(), Metrics: router.NewMetrics(),
+		History: mon.notifying.history,
 	}
 	c := routing.Config{
 		Node: n.self().ID().String(), Router: mon.router, Store: mon.notifying.store, Owners: m.owners,

@@ -25,12 +25,16 @@ const (
 	Known
 	Read  // reads samples, series and the cluster state
 	Write // stores samples
+	// Silence creates, changes and ends silences.
+	Silence
 	Admin // everything, including deletes and cluster changes
 	// ReadAll is Read for requests that concern all series and so cannot be restricted by a pattern.
 	ReadAll
 )
 
-var scopeNames = [...]string{Anyone: "", Known: "any", Read: "read", Write: "write", Admin: "admin", ReadAll: "read"}
+var scopeNames = [...]string{
+	Anyone: "", Known: "any", Read: "read", Write: "write", Silence: "silence", Admin: "admin", ReadAll: "read",
+}
 
 // String returns the scope as it is written in a token file.
 func (s Scope) String() string { return scopeNames[s] }

@@ -182,3 +182,16 @@ func TestAdminFingerprint(t *testing.T) {
 	a.ReplaceAdmin("a", DevelopmentToken)
 	f("cluster", true)
 }
+
+func TestSilenceTakesNoPattern(t *testing.T) {
+	for scopes, isValid := range map[string]bool{
+		"silence": true, "read,silence": true, "silence,write": true,
+		`silence{a="b"}`: false, `silence,read{a="b"}`: false, `read{a="b"},silence`: false,
+		`write{a="b"},read,silence`: false,
+	} {
+		err := NewTokens().Replace([]byte("oncall " + scopes + " a-token-of-oncall"))
+		if (err == nil) != isValid || (err != nil && !strings.Contains(err.Error(), "a pattern and silence")) {
+			t.Errorf("%s: %v, want valid=%v", scopes, err, isValid)
+		}
+	}
+}

@@ -29,8 +29,8 @@ const (
 
 // lineFormat and limitFormat follow "expected" in parse errors.
 const (
-	lineFormat = `name scope[,scope] token, with the scopes read, write and admin; read and write may have a ` +
-		`pattern, such as read{team="a"}`
+	lineFormat = `name scope[,scope] token, with the scopes read, write, silence and admin; read and write may ` +
+		`have a pattern, such as read{team="a"}`
 	limitFormat = "until=YYYY-MM-DD, requests-at-once=20 or samples-per-second=10000, each once"
 )
 
@@ -162,6 +162,9 @@ func endOf(text string, patterns bool, ends func(rune) bool) int {
 	return len(text)
 }
 
+var errSilenceWithPattern = errors.New(
+	"has a pattern and silence, which can mute the alerts of all series; expected one of the two")
+
 // parseScopes parses scopes such as read,write{team="a"}. A pattern applies to all preceding scopes that have none.
 func parseScopes(c *Caller, text string) error {
 	var open []Scope // waiting for a pattern
@@ -196,11 +199,16 @@ func parseScopes(c *Caller, text string) error {
 				c.permission.Reads = part
 			case Write:
 				c.permission.Writes = part
+			case Silence:
+				return errSilenceWithPattern
 			default:
 				return errors.New("has a pattern for admin, which allows everything; expected one for read or write")
 			}
 		}
 		open = nil
+	}
+	if c.scopes[Silence] && !c.IsUnrestricted() {
+		return errSilenceWithPattern
 	}
 	if c.scopes[Admin] && !c.IsUnrestricted() {
 		return errors.New("has a pattern and admin, which allows everything; expected one of the two")

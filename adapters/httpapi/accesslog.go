@@ -165,7 +165,7 @@ func (s *Server) logAudit(x *response.Exchange, r *http.Request) {
 		return
 	}
 	logger := s.config.Logger
-	if !x.Caller.May(access.Admin) {
+	if x.Status == http.StatusForbidden && !x.Caller.May(access.Admin) {
 		logger = s.rejections.of(x.Caller.Name())
 	}
 	event := logger.Log().Str(zerolog.LevelFieldName, zerolog.LevelInfoValue).Str("request_id", x.ID).

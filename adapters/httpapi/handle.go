@@ -100,7 +100,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 	if found.Influx != nil && !isBearer(r) && !x.Caller.May(op.Scope) {
 		op = routes.Operation{Scope: access.Write, Handler: found.Influx}
 	}
-	if op.Scope == access.Admin {
+	if op.Scope == access.Admin || op.Scope == access.Silence {
 		beginAudit(x, r.Method, vars)
 	}
 	if err := x.Caller.Require(op.Scope); err != nil {

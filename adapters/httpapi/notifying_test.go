@@ -24,6 +24,18 @@ func (n *notifications) TryNotifying(context.Context) ([]notification.Response, 
 		"it responded with 500")}, {Receiver: "worse", Err: errors.New("secret")}}, nil
 }
 
+// History implements inbound.Notifications.
+func (*notifications) History(_ context.Context, req inbound.HistoryRequest) (inbound.HistoryReply, error) {
+	at := req.Range.To().Time()
+	alerts := []notification.SentAlert{{Labels: map[string]string{"alertname": req.Alert}, Resolved: true}}
+	return inbound.HistoryReply{Truncated: req.Limit == 1, Entries: []notification.HistoryEntry{{
+		Attempts: 3, First: req.Range.From().Time(), Attempt: notification.Attempt{
+			Time: at, Node: "a", Receiver: "pager", Integration: "webhook[0]", Result: notification.ResultFailed,
+			Cause: "unexpected status code 500", Alerts: alerts, Unlisted: 2,
+		},
+	}}}, nil
+}
+
 // Silences implements inbound.Notifications.
 func (n *notifications) Silences(context.Context) ([]silence.Silence, error) {
 	return []silence.Silence{n.silence}, nil
@@ -82,6 +94,9 @@ func TestGoldenNotifying(t *testing.T) {
 	f("POST", "/api/v2/silences", `{"matchers":[],"startsAt":"soon"}`)
 	f("POST", "/api/v2/silences", `[]`)
 	f("POST", "/alerts/test", "")
+	f("GET", "/alerts/notifications?from=-2h&to=-1h&alertname=Hot&limit=1", "")
+	f("GET", "/alerts/notifications?from=2100-01-01", "")
+	f("GET", "/alerts/notifications?limit=0", "")
 	golden(t, "notifying.txt", tr.String())
 }
 

@@ -1084,6 +1084,54 @@ paths:
         "200": {description: The silence has expired}
         default: *alertmanagerError
 
+  /alerts/notifications:
+    get:
+      operationId: listNotifications
+      tags: [Alerts]
+      security: *readers
+      summary: The outcomes of notifications, which are kept for 7 days
+      parameters:
+        - {name: from, in: query, schema: {type: string}, example: -1d}
+        - {name: to, in: query, schema: {type: string}}
+        - {name: timezone, in: query, schema: {type: string}, description: Of times without an offset}
+        - {name: alertname, in: query, schema: {type: string}, description: Only notifications with an alert of this name}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: Newest first. Consecutive failures of a notification that have the same cause are one entry.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [notifications, truncated]
+                properties:
+                  truncated: {type: boolean, description: The range has more; request a shorter one}
+                  notifications:
+                    type: array
+                    items:
+                      type: object
+                      required: [time, node, receiver, integration, result, attempts, first_attempt, alerts]
+                      properties:
+                        time: {type: string, format: date-time, description: The end of the last attempt}
+                        node: {type: string}
+                        receiver: {type: string, description: "Its name in alertmanager.yml, or ALERT_WEBHOOK_URL"}
+                        integration: {type: string, example: "slack[0]"}
+                        result: {type: string, enum: [delivered, failed, withheld]}
+                        cause: {type: string}
+                        attempts: {type: integer}
+                        first_attempt: {type: string, format: date-time}
+                        unlisted_alerts: {type: integer, description: Further alerts of a very large notification}
+                        alerts:
+                          type: array
+                          items:
+                            type: object
+                            required: [labels, status]
+                            properties:
+                              labels: {$ref: "#/components/schemas/Labels"}
+                              status: {type: string, enum: [firing, resolved]}
+        default: {$ref: "#/components/responses/Error"}
+
   /alerts/test:
     post:
       operationId: sendTestAlert
@@ -2246,6 +2294,7 @@ components:
         startsAt: {type: string, format: date-time}
         endsAt: {type: string, format: date-time}
         createdBy: {type: string}
+        token: {type: string, readOnly: true, description: The name of the token that saved it last}
         comment: {type: string}
         annotations: {$ref: "#/components/schemas/Labels"}
     Labels: {type: object, additionalProperties: {type: string}}

@@ -79,6 +79,8 @@ func (s *Server) route() {
 
 		"/tokens": {Methods: routes.Get(access.Admin, s.getTokens)},
 
+		"/alerts/notifications": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getNotifications))},
+
 		"/alerts/test": {Methods: routes.Post(access.Admin, s.needsPorts(s.postTestAlert))},
 
 		"/summary/alerts":  {Methods: routes.Get(access.Read, s.needsPorts(s.getAlertSummary))},

@@ -15,12 +15,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// scoped adds the tokens reader-token, writer-token and both-token.
+// scoped adds the tokens reader-token, writer-token, both-token, silence-token and oncall-token.
 func scoped(t *testing.T) func(*Config) {
 	t.Helper()
 	return func(c *Config) {
 		if err := c.Tokens.Replace(
-			[]byte("reader read reader-token\nwriter write writer-token\nboth read,write both-token"),
+			[]byte("reader read reader-token\nwriter write writer-token\nboth read,write both-token\n" +
+				"silencer silence silence-token\noncall read,silence oncall-token"),
 		); err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +46,8 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 			for token, may := range map[string][]access.Scope{
 				"reader-token": {access.Read}, "writer-token": {access.Write},
 				"both-token": {access.Read, access.Write},
-				token:        {access.Read, access.Write, access.Admin},
+				"silence-token": {access.Silence}, "oncall-token": {access.Read, access.Silence},
+				token:        {access.Read, access.Write, access.Silence, access.Admin},
 			} {
 				w := rg.do(request(method, strings.NewReplacer("{name}", "m", "{id}", "n").Replace(pattern), "",
 					"Authorization", "Bearer "+token))
@@ -183,5 +185,34 @@ func TestAudit(t *testing.T) {
 	}
 	if lines := strings.Count(before, "\n"); lines > 5+2*sampledLinesMax {
 		t.Errorf("%d lines: callers can fill the log", lines)
+	}
+}
+
+// TestSilencesNameTheirToken also checks that no change is sampled away, as the rejections of such a token are.
+func TestSilencesNameTheirToken(t *testing.T) {
+	rg := newRig(t, scoped(t))
+	const body = `{"matchers":[{"name":"a","value":"b"}],"startsAt":"2030-01-01","endsAt":"2030-01-02",` +
+		`"createdBy":"Kim","token":"admin"}`
+	const requests = 2 * sampledLinesMax
+	for range requests {
+		if w := rg.do(request("POST", "/api/v2/silences", body, "Authorization", "Bearer oncall-token")); w.Code != 200 {
+			t.Fatalf("POST: %d %s", w.Code, w.Body)
+		}
+	}
+	stored := rg.do(request("GET", "/api/v2/silence/an-id", "")).Body.String()
+	if !strings.Contains(stored, `"createdBy":"Kim"`) || !strings.Contains(stored, `"token":"oncall"`) {
+		t.Errorf("the silence is %s, want Kim's with the token oncall", stored)
+	}
+	rg.do(request("DELETE", "/api/v2/silence/an-id", "", "Authorization", "Bearer silence-token"))
+	audited := map[string]int{}
+	for line := range strings.Lines(rg.log.String()) {
+		if strings.Contains(line, `"message":"audit"`) && strings.Contains(line, `"id":"an-id"`) {
+			_, rest, _ := strings.Cut(line, `"caller":"`)
+			caller, _, _ := strings.Cut(rest, `"`)
+			audited[caller]++
+		}
+	}
+	if want := map[string]int{"oncall": requests, "silencer": 1}; !maps.Equal(audited, want) {
+		t.Errorf("audit lines by caller=%v, want %v", audited, want)
 	}
 }

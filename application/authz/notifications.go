@@ -5,7 +5,15 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
+
+// History implements inbound.Notifications.
+func (a *Administration) History(ctx context.Context, req inbound.HistoryRequest) (inbound.HistoryReply, error) {
+	return guard(ctx, func(ctx context.Context) (inbound.HistoryReply, error) {
+		return a.next.Notifications.History(ctx, req)
+	})
+}
 
 // TryNotifying implements inbound.Notifications.
 func (a *Administration) TryNotifying(ctx context.Context) ([]notification.Response, error) {

@@ -5,10 +5,26 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/silence"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
 )
 
-// Notifications tests alert receivers and manages silences.
+// HistoryRequest selects outcomes of notifications.
+type HistoryRequest struct {
+	Range calendar.TimeRange // with both ends, from 1970 on
+	Alert string             // unless empty, only notifications with an alert of this name
+	Limit int                // of the entries; positive
+}
+
+// HistoryReply has outcomes of notifications, newest first.
+type HistoryReply struct {
+	Entries   []notification.HistoryEntry
+	Truncated bool // the range has more than were read
+}
+
+// Notifications tests alert receivers, shows what they were told, and manages silences.
 type Notifications interface {
+	// History returns the outcomes that the nodes have stored, which they do shortly after each attempt.
+	History(ctx context.Context, req HistoryRequest) (HistoryReply, error)
 	// TryNotifying sends a test alert to every receiver, from a node that would send a real one, and returns their
 	// responses. It returns Conflict (no_receiver) if there is none.
 	TryNotifying(ctx context.Context) ([]notification.Response, error)

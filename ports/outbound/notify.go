@@ -35,6 +35,12 @@ type Webhook interface {
 	Post(ctx context.Context, n notification.Notification) error
 }
 
+// NotificationHistory keeps who was told of which alerts.
+type NotificationHistory interface {
+	// Record notes the outcome of an attempt that has just ended, and sets its Time and Node. It never blocks or fails.
+	Record(o notification.Attempt)
+}
+
 // HeartbeatReceiver is the external service that raises an alarm when requests stop.
 type HeartbeatReceiver interface {
 	// Ping sends one request. Its errors are those of Webhook.Post.

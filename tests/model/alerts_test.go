@@ -159,3 +159,43 @@ func (w *world) awaitNotifications() error {
 func (w *world) mayBeUnrecorded(n notification) bool {
 	return slices.ContainsFunc(w.disruptions, func(at time.Time) bool { return at.Sub(n.at).Abs() < recordMax })
 }
+
+// checkHistory finds deliveries that the history claims and no receiver got. It may lack some, after a crash.
+func (w *world) checkHistory() error {
+	return w.await(0, func(ctx context.Context, c *node.Client) error {
+		response, err := c.Do(ctx, http.MethodGet, "/alerts/notifications", "")
+		if err != nil || response.Status == http.StatusNotFound { // the last release lacks the route
+			return err
+		}
+		var history struct {
+			Notifications []struct {
+				Receiver, Result string
+				Alerts           []inboxAlert
+			}
+		}
+		if err := c.Get(ctx, "/alerts/notifications", &history); err != nil {
+			return err
+		}
+		unclaimed := map[notification]int{}
+		for _, n := range w.inbox.received() {
+			unclaimed[notification{subject: n.subject, firing: n.firing}]++
+		}
+		for _, entry := range history.Notifications {
+			channel := "routing"
+			if entry.Receiver == "ALERT_WEBHOOK_URL" {
+				channel = "webhook"
+			}
+			for _, a := range entry.Alerts {
+				n := notification{subject: a.subject(channel), firing: a.Status == "firing"}
+				if entry.Result != "delivered" {
+					continue
+				}
+				unclaimed[n]--
+				if unclaimed[n] < 0 {
+					return fmt.Errorf("the history has more deliveries than the receiver got of %v", n)
+				}
+			}
+		}
+		return nil
+	})
+}

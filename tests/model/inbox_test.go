@@ -64,16 +64,21 @@ func startInbox(t *testing.T) *inbox {
 	return in
 }
 
-func (in *inbox) receive(w http.ResponseWriter, r *http.Request) {
-	var message struct {
-		Alerts []struct {
-			Status string
-			Labels struct {
-				File, ID int `json:",string"`
-				Instance string
-			}
-		}
+// inboxAlert is an alert in a notification, and in the history.
+type inboxAlert struct {
+	Status string
+	Labels struct {
+		File, ID int `json:",string"`
+		Instance string
 	}
+}
+
+func (a inboxAlert) subject(channel string) subject {
+	return subject{channel, a.Labels.File, a.Labels.ID, a.Labels.Instance}
+}
+
+func (in *inbox) receive(w http.ResponseWriter, r *http.Request) {
+	var message struct{ Alerts []inboxAlert }
 	body, _ := io.ReadAll(r.Body) // A part of it is not valid JSON.
 	mode := in.mode.Load()
 	if mode == receiverHangs {
@@ -85,7 +90,7 @@ func (in *inbox) receive(w http.ResponseWriter, r *http.Request) {
 	}
 	in.mu.Lock()
 	for _, a := range message.Alerts {
-		about := subject{r.PathValue("channel"), a.Labels.File, a.Labels.ID, a.Labels.Instance}
+		about := a.subject(r.PathValue("channel"))
 		in.mu.received = append(in.mu.received, notification{about, a.Status == "firing", time.Now()})
 	}
 	in.mu.Unlock()

@@ -151,5 +151,8 @@ func (w *world) checkMonitoring() error {
 			return err
 		}
 	}
-	return w.awaitNotifications()
+	if err := w.awaitNotifications(); err != nil {
+		return err
+	}
+	return w.checkHistory()
 }

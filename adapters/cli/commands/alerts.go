@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +37,10 @@ type alertResponse struct {
 	Value           string            `json:"value"`
 	// Suppressed is added here: "silenced", "inhibited" or both.
 	Suppressed []string `json:"suppressed,omitempty"`
+	// Notified is added here too.
+	Notified []notified `json:"notified,omitempty"`
+
+	routedKey string // of the labels that receivers see; empty unless the alert is routed
 }
 
 // routedAlert is the part that is shown of an alert of GET /api/v2/alerts.
@@ -62,17 +65,19 @@ func (r *alertsResponse) merge(routed []routedAlert) (changed bool) {
 		if len(a.Status.InhibitedBy) > 0 {
 			suppressed = append(suppressed, "inhibited")
 		}
+		routedKey := rule.LabelsKey(a.Labels)
 		if a.RuleLabels != nil {
 			a.Labels = a.RuleLabels
 		}
 		known := indexes[rule.LabelsKey(a.Labels)]
 		for _, i := range known {
 			r.Data.Alerts[i].Suppressed = suppressed
+			r.Data.Alerts[i].routedKey = routedKey
 		}
 		if len(known) == 0 {
 			r.Data.Alerts = append(r.Data.Alerts, alertResponse{
 				Labels: a.Labels, Annotations: a.Annotations, State: "firing", ActiveAt: a.StartsAt,
-				Suppressed: suppressed,
+				Suppressed: suppressed, routedKey: routedKey,
 			})
 		}
 		changed = changed || len(known) == 0 || len(suppressed) > 0
@@ -81,7 +86,13 @@ func (r *alertsResponse) merge(routed []routedAlert) (changed bool) {
 }
 
 func (c *factory) showAlerts() *cobra.Command {
-	cmd := &cobra.Command{Use: "alerts", Short: "show the alerts; exit code 0 if none is firing, otherwise 3"}
+	cmd := &cobra.Command{
+		Use: "alerts", Short: "show the alerts; exit code 0 if none is firing, otherwise 3",
+		Long: "With a time range, it lists the notifications and silences of that time instead, and exits with 0.",
+	}
+	cmd.Flags().StringVar(&c.flags.since, "since", "", "the history of the last `duration`, such as 1h or 7d")
+	cmd.Flags().StringVar(&c.flags.from, "from", "", "the history from this `time` on")
+	cmd.Flags().StringVar(&c.flags.to, "to", "", "the history up to this `time`")
 	cmd.AddCommand(c.testAlert())
 	return c.tableCommand(cmd, runAlerts)
 }
@@ -99,7 +110,9 @@ func fetchAlerts(ctx context.Context, s *session) (response alertsResponse, text
 	if err != nil {
 		s.warn([]string{"silences, inhibitions and posted alerts are not shown: " + err.Error()})
 	}
-	if !response.merge(routed) {
+	isMerged := response.merge(routed)
+	isNotified := response.addNotified(ctx, s)
+	if !isMerged && !isNotified {
 		return response, text, nil
 	}
 	text, err = json.Marshal(response)
@@ -109,6 +122,9 @@ func fetchAlerts(ctx context.Context, s *session) (response alertsResponse, text
 func runAlerts(ctx context.Context, s *session) error {
 	if _, err := s.outputFormat(); err != nil {
 		return err
+	}
+	if slices.ContainsFunc([]string{"since", "from", "to"}, s.isSet) {
+		return runAlertHistory(ctx, s)
 	}
 	response, text, err := fetchAlerts(ctx, s)
 	if err != nil {
@@ -140,20 +156,17 @@ func alertTable(response alertsResponse) *show.Table {
 	slices.SortStableFunc(alerts, func(a, b alertResponse) int {
 		return cmp.Or(cmp.Compare(a.State, b.State), a.ActiveAt.Compare(b.ActiveAt))
 	})
-	t := &show.Table{Columns: []string{"state", "alert", "labels", "active_since", "value", "summary", "suppressed"}}
+	t := &show.Table{
+		Columns: []string{"state", "alert", "labels", "active_since", "value", "summary", "suppressed", "notified"},
+	}
 	for _, a := range alerts {
-		var labels []string
-		for _, name := range slices.Sorted(maps.Keys(a.Labels)) {
-			if name != "alertname" {
-				labels = append(labels, name+"="+a.Labels[name])
-			}
-		}
 		value := any(a.Value)
 		if number, err := strconv.ParseFloat(a.Value, 64); err == nil {
 			value = number
 		}
-		t.Add(a.State, a.Labels["alertname"], strings.Join(labels, " "), a.ActiveAt, value,
-			cmp.Or(a.Annotations["summary"], a.Annotations["description"]), strings.Join(a.Suppressed, " "))
+		t.Add(a.State, a.Labels["alertname"], labelsText(a.Labels), a.ActiveAt, value,
+			cmp.Or(a.Annotations["summary"], a.Annotations["description"]), strings.Join(a.Suppressed, " "),
+			notifiedText(a.Notified))
 	}
 	return t
 }

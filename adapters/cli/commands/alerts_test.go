@@ -11,11 +11,11 @@ func TestAlerts(t *testing.T) {
 	f.expect("alerts", 0, f.results[request], request, routed)
 	const pending = `{"labels":{"alertname":"Slow","host":"b","az":"x"},"annotations":{},"state":"pending","activeAt":"2026-01-02T03:04:05.5Z","value":"1.5e+00"}`
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + `]}}`
-	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED
+	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED  NOTIFIED
 pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request, routed)
 	f.expect("alerts -o csv", 0,
-		"state,alert,labels,active_since,value,summary,suppressed\npending,Slow,az=x "+
-			"host=b,2026-01-02T03:04:05.5Z,1.5,,", request, routed)
+		"state,alert,labels,active_since,value,summary,suppressed,notified\npending,Slow,az=x "+
+			"host=b,2026-01-02T03:04:05.5Z,1.5,,,", request, routed)
 
 	const firing = `{"labels":{"alertname":"High"},"annotations":{"summary":"too high ` +
 		`\u001b[2J"},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"+Inf"}`
@@ -36,14 +36,21 @@ pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request, routed)
 
 func TestSuppressedAndPostedAlerts(t *testing.T) {
 	const ofRules, routed = "GET /api/v1/alerts", "GET /api/v2/alerts"
+	const high = `"alerts":[{"labels":{"alertname":"High","site":"a"},"status":"firing"}]`
 	f := &fake{t: t, results: map[string]string{
 		ofRules: `{"status":"success","data":{"alerts":[` +
 			`{"labels":{"alertname":"High"},"annotations":{},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"2"}]}}`,
 		routed: `[{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},"status":{"inhibitedBy":["1"]}},` +
 			`{"labels":{"alertname":"Backup"},"startsAt":"2026-01-02T05:00:00Z","status":{"silencedBy":["id"]}}]`,
+		"GET /alerts/notifications": `{"notifications":[` +
+			`{"time":"2026-01-02T04:03:00Z","receiver":"pager","result":"failed",` + high + `},` +
+			`{"time":"2026-01-02T04:02:00Z","receiver":"pager","result":"delivered",` + high + `},` +
+			`{"time":"2026-01-02T04:01:00Z","receiver":"chat","result":"delivered",` + high + `},` +
+			`{"time":"2026-01-02T03:00:00Z","receiver":"of an earlier firing","result":"delivered",` + high + `}]}`,
 	}}
 	code, out, _ := f.run("alerts", "-o", "csv")
-	const want = "firing,High,,2026-01-02T04:00:00Z,2,,inhibited\nfiring,Backup,,2026-01-02T05:00:00Z,,,silenced\n"
+	const want = "firing,High,,2026-01-02T04:00:00Z,2,,inhibited,\"chat: delivered, pager: failed\"\n" +
+		"firing,Backup,,2026-01-02T05:00:00Z,,,silenced,\n"
 	if code != 3 || !strings.HasSuffix(out, want) {
 		t.Errorf("exit code %d and\n%s, want 3 and\n%s", code, out, want)
 	}
@@ -88,4 +95,25 @@ func TestTestAlert(t *testing.T) {
 	f.expect("alerts test -o table", 0, "RECEIVER     ANSWER\nthe webhook  delivered", request)
 	f.results[request] = `{"receivers":[{"receiver":"the webhook","accepted":false,"error":"it responded with 404"}]}`
 	f.expect("alerts test -o csv", 1, "a real alert would not reach every receiver", request)
+}
+
+func TestAlertHistory(t *testing.T) {
+	const silence = `{"matchers":[{"name":"alertname","value":"Hi.*","isRegex":true,"isEqual":true}],` +
+		`"createdBy":"Kim","token":"oncall","comment":"known",`
+	f := &fake{t: t, results: map[string]string{
+		"GET /alerts/notifications": `{"truncated":true,"notifications":[{"time":"2026-01-02T04:03:00Z",` +
+			`"receiver":"pager","integration":"email[0]","result":"failed","cause":"no route","attempts":4,` +
+			`"alerts":[{"labels":{"alertname":"High","site":"a"},"status":"firing"}],"unlisted_alerts":2}]}`,
+		"GET /api/v2/silences": `[` +
+			silence + `"startsAt":"2026-01-02T04:00:00.000Z","endsAt":"2026-01-02T05:00:00.000Z"},` +
+			silence + `"startsAt":"2026-01-01T04:00:00.000Z","endsAt":"2026-01-01T05:00:00.000Z"}]`,
+	}}
+	code, out, errs := f.run("alerts", "--from", "2026-01-02", "-o", "csv")
+	const want = `time,event,who,alerts,details
+2026-01-02T04:00:00Z,silenced,Kim (token oncall),alertname=~Hi.*,until 2026-01-02 05:00:00: known
+2026-01-02T04:03:00Z,failed,pager/email[0],"firing High site=a, 2 more",no route (4 attempts)
+`
+	if code != 0 || out != want || !strings.Contains(errs, "earlier notifications are missing") {
+		t.Errorf("exit code %d and\n%s%s, want 0, a warning and\n%s", code, out, errs, want)
+	}
 }

@@ -41,11 +41,11 @@ func (a *API) Routes(ready func(routes.Endpoint) routes.Endpoint) routes.Table {
 			Dialect: dialect,
 		},
 		"/api/v2/silences": {
-			Methods: routes.Get(access.ReadAll, ready(a.listSilences)).Post(access.Admin, ready(a.setSilence)),
+			Methods: routes.Get(access.ReadAll, ready(a.listSilences)).Post(access.Silence, ready(a.setSilence)),
 			Dialect: dialect,
 		},
 		"/api/v2/silence/{id}": {
-			Methods: routes.Get(access.ReadAll, ready(a.getSilence)).Delete(access.Admin, ready(a.expireSilence)),
+			Methods: routes.Get(access.ReadAll, ready(a.getSilence)).Delete(access.Silence, ready(a.expireSilence)),
 			Dialect: dialect,
 		},
 	}

@@ -23,6 +23,7 @@ type (
 		CreatedBy   string             `json:"createdBy"`
 		Comment     string             `json:"comment"`
 		Annotations map[string]string  `json:"annotations,omitempty"`
+		Token       string             `json:"token,omitempty"` // ignored in requests; Alertmanager has no such field
 	}
 	silenceStatusJSON struct {
 		State silence.State `json:"state"`
@@ -39,7 +40,7 @@ func (a *API) encodeSilence(s silence.Silence) silenceJSON {
 	j := silenceJSON{
 		ID: s.ID, Status: &silenceStatusJSON{s.State(a.Now())}, UpdatedAt: formatTime(s.UpdatedAt),
 		Matchers: []matcherJSON{}, StartsAt: formatTime(s.StartsAt), EndsAt: formatTime(s.EndsAt),
-		CreatedBy: s.CreatedBy, Comment: s.Comment, Annotations: s.Annotations,
+		CreatedBy: s.CreatedBy, Comment: s.Comment, Annotations: s.Annotations, Token: s.Token,
 	}
 	for _, m := range s.Matchers {
 		j.Matchers = append(j.Matchers, matcherJSON{m.Name, m.Value, m.IsRegex, new(!m.Negated)})
@@ -104,11 +105,13 @@ func (a *API) setSilence(x *response.Exchange, r *http.Request, _ map[string]str
 	if err := admitSilence(x, s); err != nil {
 		return err
 	}
+	s.Token = x.Caller.Name()
 	x.Changes("until", j.EndsAt)
 	id, err := a.Notifications.SetSilence(r.Context(), s)
 	if err != nil {
 		return err
 	}
+	x.Changes("id", id)
 	return x.SendValue(r, http.StatusOK, map[string]string{"silenceID": id})
 }
 

@@ -15,7 +15,9 @@ import (
 	"github.com/prometheus/alertmanager/nflog"
 	"github.com/prometheus/alertmanager/notify"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/notification"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
@@ -36,6 +38,7 @@ type attempt struct {
 	receiver    string
 	config      *loadedConfig
 	logger      *slog.Logger
+	history     outbound.NotificationHistory // may be nil
 	integration *notify.Integration
 	abandoned   *atomic.Int64 // the integration's attempts that have outlived their context
 	onOverdue   func(notify.NotifyVerdict)
@@ -44,9 +47,10 @@ type attempt struct {
 	onLateSuccess func()
 }
 
-func (c *loadedConfig) newAttempt(receiver string, integration *notify.Integration, logger *slog.Logger) *attempt {
+func (r *Router) newAttempt(c *loadedConfig, receiver string, integration *notify.Integration) *attempt {
 	a := &attempt{
-		name: describe(receiver, integration), receiver: receiver, integration: integration, config: c, logger: logger,
+		name: describe(receiver, integration), receiver: receiver, integration: integration, config: c,
+		logger: r.Logger, history: r.History,
 		onOverdue: func(notify.NotifyVerdict) {}, onHanging: func(notify.NotifyVerdict) {}, onLateSuccess: func() {},
 	}
 	count, _ := c.abandoned.LoadOrStore(a.name, new(atomic.Int64))
@@ -54,9 +58,36 @@ func (c *loadedConfig) newAttempt(receiver string, integration *notify.Integrati
 	return a
 }
 
-// run sends once, and returns an error without secrets. It returns when ctx ends, which the e-mail integration does not
-// once it is connected.
+// run sends once, records the outcome, and returns an error without secrets.
 func (a *attempt) run(ctx context.Context, alerts ...*alert.Alert) notify.NotifyVerdict {
+	verdict := a.await(ctx, alerts)
+	a.record(verdict, alerts)
+	return verdict
+}
+
+// record adds an outcome to the history.
+func (a *attempt) record(verdict notify.NotifyVerdict, alerts []*alert.Alert) {
+	if a.history == nil {
+		return
+	}
+	o := notification.Attempt{
+		Receiver: a.receiver, Integration: a.integration.String(), Result: notification.ResultDelivered,
+	}
+	switch {
+	case verdict.Err() != nil:
+		o.Result = notification.ResultFailed
+		o.Cause = summaryOf(verdict.Err())
+	case a.config.trial:
+		o.Result = notification.ResultWithheld
+	}
+	for _, one := range alerts {
+		o.Alerts = append(o.Alerts, notification.SentAlert{Labels: fromLabelSet(one.Labels), Resolved: one.Resolved()})
+	}
+	a.history.Record(o)
+}
+
+// await sends once. It returns when ctx ends, which the e-mail integration does not once it is connected.
+func (a *attempt) await(ctx context.Context, alerts []*alert.Alert) notify.NotifyVerdict {
 	if count := a.abandoned.Load(); count >= abandonedMax {
 		return notify.Retry(0, fmt.Errorf("no response to %d earlier attempts", count), notify.DefaultReason)
 	}
@@ -77,6 +108,7 @@ func (a *attempt) run(ctx context.Context, alerts ...*alert.Alert) notify.Notify
 			go func() {
 				defer a.abandoned.Add(-1)
 				if verdict := <-done; verdict.Err() == nil {
+					a.record(verdict, alerts)
 					a.onLateSuccess()
 				}
 			}()
@@ -141,11 +173,15 @@ func deliveryError(integration string, verdict notify.NotifyVerdict) error {
 	if err == nil {
 		return nil
 	}
-	text := err.Error()
+	return receiverError(integration, summaryOf(err), verdict)
+}
+
+// summaryOf returns the text of an attempt's error without the receiver's reason.
+func summaryOf(err error) string {
 	if redacted, ok := errors.AsType[*redactedError](err); ok {
-		text = redacted.summary
+		return redacted.summary
 	}
-	return receiverError(integration, text, verdict)
+	return err.Error()
 }
 
 func receiverError(integration, text string, verdict notify.NotifyVerdict) error {

@@ -244,7 +244,7 @@ func (g *guardedNotifier) Notify(ctx context.Context, alerts ...*alert.Alert) no
 	if !s.maySend() {
 		return notify.Retry(0, errNotOwner, notify.ContextCanceledReason)
 	}
-	a := s.engine.config.newAttempt(s.receiver, s.integration, s.Logger)
+	a := s.newAttempt(s.engine.config, s.receiver, s.integration)
 	show := func(verdict notify.NotifyVerdict) { s.setFailure(g.group, a.name, deliveryError(a.name, verdict)) }
 	report := func(verdict notify.NotifyVerdict) {
 		show(verdict)

@@ -86,6 +86,7 @@ type Router struct {
 	Clock   outbound.Clock
 	Logger  *slog.Logger
 	Metrics Metrics
+	History outbound.NotificationHistory // may be nil
 }
 
 // Config implements outbound.AlertRouter.
@@ -150,7 +151,7 @@ func (r *Router) Try(ctx context.Context, a routing.Alert, skip ...string) []not
 			}
 			responses = append(responses, response)
 			attempts.Go(func() {
-				response.Err = c.newAttempt(name, &integration, r.Logger).try(ctx, route.RouteOpts.GroupInterval, test)
+				response.Err = r.newAttempt(c, name, &integration).try(ctx, route.RouteOpts.GroupInterval, test)
 			})
 		}
 	}

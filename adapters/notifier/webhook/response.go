@@ -19,6 +19,8 @@ const (
 	// responseBytesMax bounds what is read of a response, and excerptBytesMax what an error quotes of it.
 	responseBytesMax = 64 << 10
 	excerptBytesMax  = 200
+	// excerptSeparator precedes the quoted excerpt in an error.
+	excerptSeparator = ": "
 	// retryAfterMax bounds the pause that a receiver may ask for.
 	retryAfterMax = time.Hour
 )
@@ -46,7 +48,7 @@ func (w *Webhook) statusError(response *http.Response) error {
 		excerpt = strings.ToValidUTF8(excerpt[:excerptBytesMax], "") + "…"
 	}
 	if excerpt != "" {
-		excerpt = ": " + strconv.Quote(excerpt)
+		excerpt = excerptSeparator + strconv.Quote(excerpt)
 	}
 	kind := fault.Unprocessable
 	switch {

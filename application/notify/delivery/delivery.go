@@ -1,5 +1,5 @@
-// Package delivery has the safeguards that the webhook and routing share: the check before a send, the deliveries in
-// flight, and the decision that another node should send instead.
+// Package delivery has what the webhook and routing share: the check before a send, the deliveries in flight, the
+// decision that another node should send instead, and the history of outcomes.
 package delivery
 
 import (

@@ -48,6 +48,22 @@ type trailer struct {
 	checksum uint32
 }
 
+// trailerOf returns the length and the checksum in a sample.
+func trailerOf(value float64) trailer {
+	return trailer{length: int(int64(value) >> 32), checksum: uint32(int64(value))}
+}
+
+// words returns the number of samples before the trailer.
+func (t trailer) words() int { return (t.length + wordBytes - 1) / wordBytes }
+
+func valuesOf(series rawdata.Series) []float64 {
+	values := make([]float64, 0, series.Len())
+	for _, column := range series.Columns {
+		values = append(values, column.Values()...)
+	}
+	return values
+}
+
 func recordTags(kind, key string) []metric.Tag {
 	return []metric.Tag{{Key: kindTag, Value: kind}, {Key: keyTag, Value: key}}
 }
@@ -68,7 +84,9 @@ func (l *Ledger) Load(ctx context.Context, kind string, keys ...string) ([]outbo
 			}
 		}
 		values := make([][]byte, len(part))
-		err = l.query(ctx, selectors, func(i int, series rawdata.Series) { values[i] = part[i].decode(series) })
+		err = l.query(ctx, selectors, func(i int, series rawdata.Series) {
+			values[i] = part[i].decode(valuesOf(series))
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -101,13 +119,16 @@ func (l *Ledger) trailers(ctx context.Context, kind string, keys []string) (trai
 	err = l.query(ctx, []rawdata.Selector{selector}, func(_ int, series rawdata.Series) {
 		key, _ := series.Series.Tags().Get(keyTag)
 		at, value := lastSample(series)
-		length := int(int64(value) >> 32)
+		t := trailerOf(value)
+		t.key = key
+		t.series = series.Series.Key()
+		t.version = at
 		switch {
 		case value == 0, len(keys) > 0 && !wanted[key]:
-		case length <= 0, length > recordBytesMax:
+		case t.length <= 0, t.length > recordBytesMax:
 			l.ReportDamaged(kind, outbound.NotificationRecord{Key: key, Version: at})
 		default:
-			trailers = append(trailers, trailer{key, series.Series.Key(), at, length, uint32(int64(value))})
+			trailers = append(trailers, t)
 		}
 	})
 	return trailers, err
@@ -118,19 +139,17 @@ func (t trailer) selectWords(kind string) (rawdata.Selector, error) {
 	if err != nil {
 		return selector, err
 	}
-	words := metric.Timestamp((t.length + wordBytes - 1) / wordBytes)
+	words := metric.Timestamp(t.words())
 	selector.Newest, selector.Keys = false, []string{t.series}
 	selector.Range, err = calendar.NewTimeRange(new(t.version-words), new(t.version-1))
 	return selector, err
 }
 
 // decode returns the value in the words before the trailer, or nil if they do not match it.
-func (t trailer) decode(words rawdata.Series) []byte {
+func (t trailer) decode(words []float64) []byte {
 	var data []byte
-	for _, column := range words.Columns {
-		for _, word := range column.Values() {
-			data = binary.LittleEndian.AppendUint64(data, uint64(word))[:len(data)+wordBytes]
-		}
+	for _, word := range words {
+		data = binary.LittleEndian.AppendUint64(data, uint64(word))[:len(data)+wordBytes]
 	}
 	if len(data) < t.length || crc32.ChecksumIEEE(data[:t.length]) != t.checksum {
 		return nil

@@ -74,6 +74,8 @@ type Silence struct {
 	UpdatedAt          time.Time `json:"Updated"`
 	CreatedBy, Comment string
 	Annotations        map[string]string `json:",omitempty"`
+	// Token is the name of the token that saved it last. Unlike CreatedBy, the client cannot choose it.
+	Token string `json:",omitempty"`
 }
 
 // State says whether a silence is in effect.
