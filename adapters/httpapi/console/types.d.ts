@@ -171,3 +171,9 @@ interface Values extends Array<string> {
 
 /** By the name of the variable. */
 type Chosen = Map<string, Values>;
+
+/** A moment that charts mark, such as a deploy. */
+interface Marker {
+  time: number;
+  text: string;
+}

@@ -1,6 +1,6 @@
 // The frame around the pages: which one is shown, the header, the theme and the token.
 
-import { forgetToken, isReadOnly, isSignedIn, now, setToken } from "./base/api.js";
+import { forgetToken, isSignedIn, lacksScope, now, setToken } from "./base/api.js";
 import { preferredZone, useZone } from "./base/zone.js";
 import { announce, dialog, el, field } from "./widgets/dom.js";
 import { refresh, status, watch } from "./widgets/status.js";
@@ -15,6 +15,7 @@ import { explore } from "./explore/explore.js";
 import { showStatus } from "./header.js";
 import { showOutage } from "./outage.js";
 import { overview } from "./overview.js";
+import { preparePrinting } from "./printing.js";
 
 const pages = { overview, explore, dashboards, metrics, alerts, targets, cluster, queries };
 const titleOf = (name) => name[0].toUpperCase() + name.slice(1);
@@ -61,7 +62,8 @@ function onStatus() {
   const { alerts, targets, cluster: health } = links;
   showStatus(document.getElementById("health"), { alerts, targets, health });
   showOutage(document.getElementById("outage"), status.health);
-  document.body.classList.toggle("read-only", isReadOnly());
+  document.body.classList.toggle("read-only", lacksScope("admin"));
+  document.body.classList.toggle("no-silences", lacksScope("silence"));
   const before = clockOffset;
   clockOffset = now() - Date.now();
   if (Math.abs(clockOffset - before) > 1000) reopen(); // the page showed the time ranges of a wrong clock
@@ -128,6 +130,7 @@ document.addEventListener("token-wanted", () => declined || promptForToken({ rej
 document.addEventListener("status-changed", refresh);
 document.querySelector(".skip").addEventListener("click", skipToContent);
 addEventListener("hashchange", show);
+preparePrinting();
 show();
 watch(new AbortController().signal, onStatus);
 refresh();

@@ -9,6 +9,7 @@ import { AlertChart } from "./alertchart.js";
 import { severityBadge } from "./alertlist.js";
 import { alertRow, annotationList, destinations, goAlike, labelList, suppressionCounts } from "./alertrow.js";
 import { commonPairs, matchersOf } from "./matchers.js";
+import { CardNotifications } from "./notifications.js";
 import { editSilence, firstClick } from "./silenceform.js";
 
 const rowsAtFirst = 5;
@@ -20,14 +21,16 @@ export class AlertCard {
   constructor(feed, signal, { open }) {
     this.feed = feed;
     this.chart = new AlertChart(signal);
+    this.told = new CardNotifications(signal);
     this.head = el("summary");
     this.rows = el("div", { class: "alert-list" });
     this.about = el("div", { class: "about-rule" });
     this.details = el("details", { class: "alert", open, ontoggle: () => this.show(this.alerts) }, this.head,
-      el("div", { class: "alert-body" }, this.rows, el("div", { class: "alert-rule" }, this.about, this.chart.root)));
+      el("div", { class: "alert-body" }, el("div", {}, this.rows, this.told.root),
+        el("div", { class: "alert-rule" }, this.about, this.chart.root)));
     // A summary is itself a button, so this one is its sibling.
     const onclick = firstClick(() => this.#silenceAll());
-    this.silence = el("button", { type: "button", class: "quiet needs-admin", onclick });
+    this.silence = el("button", { type: "button", class: "quiet needs-silence", onclick });
     this.root = el("section", { class: "alert-card" }, this.details, this.silence);
   }
 
@@ -44,6 +47,8 @@ export class AlertCard {
     patch(this.head, head(alerts, this.feed));
     if (!this.details.open) return this.root;
     this.#showRows();
+    const { router, webhook } = this.feed.delivery ?? {};
+    this.told.show(!this.feed.restricted && (router || webhook) ? alerts : []);
     patch(this.about, aboutRule(rule, this.feed));
     this.chart.root.hidden = rule === undefined;
     if (rule !== undefined) this.chart.show(rule.query, alerts);

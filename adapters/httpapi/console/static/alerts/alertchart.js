@@ -1,8 +1,7 @@
-// The chart of a rule: the values that it compares, and the threshold.
+// The chart of a rule: the values that it compares, the threshold, and when its alerts fired.
 
 import { now, request, url } from "../base/api.js";
-import { duration, units } from "../base/format.js";
-import { analyze } from "../promql/analysis.js";
+import { duration, tags, units } from "../base/format.js";
 import { align, seriesOf } from "../query/lines.js";
 import { isTruncation } from "../query/omitted.js";
 import { el, update } from "../widgets/dom.js";
@@ -10,6 +9,7 @@ import { reasonOf } from "../widgets/failure.js";
 import { patch } from "../widgets/inplace.js";
 import { Chart } from "../chart/chart.js";
 import { names } from "../chart/legend.js";
+import { conditionOf } from "./firingchart.js";
 
 const linesMax = 10;
 const linesRead = 500; // to find those of alerts among them
@@ -45,7 +45,7 @@ export class AlertChart {
   async show(expression, alerts) {
     this.alerts = alerts;
     if (now() >= this.#dueAt) await this.#load(expression);
-    const keys = this.alerts.map((alert) => alert.key).join();
+    const keys = this.alerts.map((alert) => alert.key + alert.state).join();
     if (this.#loaded === null || keys === this.#drawn) return;
     this.#drawn = keys;
     this.#draw();
@@ -59,7 +59,7 @@ export class AlertChart {
     const step = Math.max(15, Math.ceil(span / pointsWanted / 15_000) * 15);
     const from = to - span;
     try {
-      const { comparison } = await analyze(expression, this.signal);
+      const { comparison } = await conditionOf(expression, this.signal);
       this.query = comparison?.expr ?? expression;
       this.threshold = comparison?.threshold;
       const path = url("/api/v1/query_range",
@@ -81,6 +81,8 @@ export class AlertChart {
     const data = align(seriesOf({ data: { result: chosen } }, { mode: "promql" }));
     const threshold = this.threshold === undefined ? "" : `, with the threshold ${this.threshold}`;
     const label = `${this.query} over the last ${duration(to - from)}${threshold}. Arrow keys read the values.`;
+    this.chart.setMarkers(this.alerts.filter(({ state }) => state === "firing").map(firingOf)
+      .sort((a, b) => a.time - b.time));
     this.chart.show(data, { from, to, limit: this.threshold, label });
     update(this.names, names(data, this.chart));
     const total = `${result.length}${result.length === linesRead ? " or more" : ""}`;
@@ -88,6 +90,12 @@ export class AlertChart {
     patch(this.note, result.length > chosen.length && `${chosen.length} of ${total} series${others} · `,
       warnings.map((text) => `${text} · `), el("a", { href: this.#address() }, "Explore it"));
   }
+}
+
+// firingOf returns the marker of an alert, which fires at the first evaluation after it has been pending long enough.
+function firingOf({ activeAt, rule: { duration: pending, interval }, labels: { alertname, ...labels } }) {
+  const time = Date.parse(activeAt) + Math.ceil(pending / interval) * interval * units.s;
+  return { time: Math.min(time, now()), text: `fired ${tags(labels)}` };
 }
 
 // belongsTo reports whether an alert has the labels of a series, except for those that its rule sets.

@@ -1,5 +1,6 @@
 // @ts-check
-// The History view of the Alerts page: when alerts fired and for how long, as the series ALERTS has recorded it.
+// The History view of the Alerts page: when alerts fired and for how long, as the series ALERTS has recorded it,
+// and who was told.
 
 import { now, url } from "../base/api.js";
 import { count, counted, dateTick, duration, milliseconds, units } from "../base/format.js";
@@ -12,6 +13,7 @@ import { reasonOf } from "../widgets/failure.js";
 import { canRefresh, timeRange } from "../widgets/times.js";
 import { firingChart, stateAddress } from "./firingchart.js";
 import { fetchFirings, fetchRules, ruleOf, seriesMax } from "./firings.js";
+import { notificationHistory } from "./notifications.js";
 import { timeline } from "./timeline.js";
 
 /** @typedef {import("./firings.js").Series} Series */
@@ -38,8 +40,10 @@ export function alertHistory(root, parameters, signal) {
   const load = async () => {
     if (list.querySelector("details[open]") !== null) return; // somebody is reading it
     try {
-      if (chart === undefined) update(list, await historyOf(range(time), signal));
-      else await chart(range(time));
+      const shown = range(time);
+      const loadAll = () => Promise.all([historyOf(shown, signal), notificationHistory(shown, undefined, signal)]);
+      if (chart === undefined) update(list, ...await loadAll());
+      else await chart(shown);
     } catch (failure) {
       update(list, el("p", { class: "problem" }, reasonOf(/** @type {Error} */ (failure))));
     }

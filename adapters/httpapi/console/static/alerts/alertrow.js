@@ -38,7 +38,7 @@ export function alertRow(alert, { common, feed, onSilence }) {
         externalLink(alert.generatorURL, "Source")),
       suppressions(alert, feed)),
     onSilence &&
-      el("button", { type: "button", class: "quiet needs-admin", onclick: firstClick(() => onSilence(alert.key)) },
+      el("button", { type: "button", class: "quiet needs-silence", onclick: firstClick(() => onSilence(alert.key)) },
         "Silence"));
 }
 

@@ -2,7 +2,7 @@
 // The chart behind a link of the history: the values that a rule compared for one alert, and the threshold.
 
 import { now, url } from "../base/api.js";
-import { tags } from "../base/format.js";
+import { tags, units } from "../base/format.js";
 import { unitOfExpression, withUnit } from "../base/unit.js";
 import { analyze } from "../promql/analysis.js";
 import { scaleOf } from "../promql/percentage.js";
@@ -13,7 +13,8 @@ import { iso } from "../query/range.js";
 import { el } from "../widgets/dom.js";
 import { Chart } from "../chart/chart.js";
 import { names } from "../chart/legend.js";
-import { fetchRules, rulesOf } from "./firings.js";
+import { fetchFirings, fetchRules, rulesOf } from "./firings.js";
+import { notificationHistory } from "./notifications.js";
 import { operators } from "./rulesummary.js";
 import { RuleValues, nearnessTo } from "./rulevalues.js";
 
@@ -23,17 +24,20 @@ import { RuleValues, nearnessTo } from "./rulevalues.js";
  */
 
 const evaluationsMax = 10_000;
+const markerSteps = 3000;
 
 /**
  * stateAddress returns the address of a chart of an alert's state, which needs no rule.
  * @param {Alert} alert
  * @param {TimeRange} range
  */
-export function stateAddress({ name, labels }, range) {
-  const matchers = Object.entries({ alertname: name, ...labels })
-    .map(([key, value]) => matcher({ key, comparison: "=", value }));
-  return exploreAddress(`ALERTS{${matchers.join(",")}}`, range);
+export function stateAddress(alert, range) {
+  return exploreAddress(`ALERTS{${matchersOf(alert).join(",")}}`, range);
 }
+
+/** @param {Alert} alert */
+const matchersOf = ({ name, labels }) =>
+  Object.entries({ alertname: name, ...labels }).map(([key, value]) => matcher({ key, comparison: "=", value }));
 
 /**
  * @param {string} promql
@@ -76,7 +80,7 @@ function readerOf({ group }, range, nearness = nearnessTo(">")) {
  * @param {AbortSignal} signal
  * @returns {Promise<import("../promql/analysis.js").Analysis & { isPart?: boolean }>}
  */
-async function conditionOf(expr, signal) {
+export async function conditionOf(expr, signal) {
   const analysis = await analyze(expr, signal);
   if (analysis.operator !== "and" && analysis.operator !== "unless") return analysis;
   return { ...await conditionOf(leftOperandOf(expr), signal), isPart: true };
@@ -119,6 +123,21 @@ async function valuesOf(alert, rule, range, signal) {
 }
 
 /**
+ * markersOf returns when an alert fired and resolved.
+ * @param {Alert} alert
+ * @param {Rule} rule
+ * @param {TimeRange} range
+ * @param {AbortSignal} signal
+ */
+async function markersOf(alert, rule, range, signal) {
+  const step = Math.ceil((range.to - range.from) / markerSteps / units.s) * units.s;
+  const { series } = await fetchFirings({ ...range, step }, [rule], signal, matchersOf(alert));
+  return series.flatMap(({ alerts }) => alerts).flatMap(({ firedAt, endedAt, beganEarlier }) => [
+    ...beganEarlier ? [] : [{ time: firedAt, text: "fired" }], { time: endedAt, text: "resolved" },
+  ]).sort((a, b) => a.time - b.time);
+}
+
+/**
  * firingChart returns a function that shows an alert's chart for a time range in root.
  * @param {HTMLElement} root
  * @param {Alert} alert
@@ -139,10 +158,13 @@ export function firingChart(root, alert, onZoom, signal) {
  */
 async function show({ root, chart }, alert, { from, to }, signal) {
   const range = { from, to: Math.max(from + 1, Math.min(to, Math.floor(now()))) };
-  const values = await findValues(alert, range, signal);
+  const [values, told] = await Promise.all([
+    findValues(alert, range, signal), notificationHistory(range, alert, signal),
+  ]);
+  chart.setMarkers(values === undefined ? [] : await markersOf(alert, values.rule, range, signal));
   const section = el("section", { class: "firing-chart" }, el("h2", {}, alert.name),
     el("p", { class: "note" }, tags(alert.labels)));
-  root.replaceChildren(section);
+  root.replaceChildren(section, told ?? "");
   if (values === undefined) {
     section.append(el("p", {}, "No current rule has values for this alert in this range. ",
       el("a", { href: stateAddress(alert, range) }, "Show its state")));

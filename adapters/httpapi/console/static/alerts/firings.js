@@ -59,12 +59,13 @@ export const ruleOf = (alert, rules) => rulesOf(alert, rules).at(0);
  * @param {TimeRange & { step: number }} shown
  * @param {Rule[]} rules
  * @param {AbortSignal} signal
+ * @param {string[]} matchers select some alerts
  */
-export async function fetchFirings(shown, rules, signal) {
+export async function fetchFirings(shown, rules, signal, matchers = []) {
   const reachOf = (/** @type {Rule | undefined} */ rule) =>
     (rule !== undefined && rule.group.interval > Math.max(lookback, shown.step) ? rule.group.interval : shown.step);
   const parts = await Promise.all([...new Set([shown.step, ...rules.map(reachOf)])].map(async (reach) => {
-    const { series, warnings } = await fetchChanges({ ...shown, reach }, signal);
+    const { series, warnings } = await fetchChanges({ ...shown, reach }, matchers, signal);
     return { series: series.filter((one) => reachOf(ruleOf(one, rules)) === reach), warnings };
   }));
   return {
@@ -76,12 +77,13 @@ export async function fetchFirings(shown, rules, signal) {
 /**
  * fetchChanges queries only the steps at which an alert begins (1) or ceases (0) to fire, so the response stays small.
  * @param {TimeRange & { step: number, reach: number }} shown with the least time for which a sample counts
+ * @param {string[]} matchers
  * @param {AbortSignal} signal
  * @returns {Promise<{ series: Series[], warnings: string[] }>}
  */
-async function fetchChanges({ from, to, step, reach }, signal) {
+async function fetchChanges({ from, to, step, reach }, matchers, signal) {
   const start = to - Math.ceil((to - from) / step) * step;
-  const selector = 'ALERTS{alertstate="firing"}';
+  const selector = `ALERTS{${['alertstate="firing"', ...matchers].join(",")}}`;
   const [firing, before] = ["", ` offset ${step}ms`].map((offset) => // the range finds what began and ended in one step
     `group without (alertstate) (${selector}${offset} or last_over_time(${selector}[${reach}ms]${offset}))`);
   const previous = `(${before} and on () vector(time()) > ${(start + 1) / 1000})`;

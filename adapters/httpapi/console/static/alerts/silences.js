@@ -9,6 +9,7 @@ import { AlertFeed, matching } from "./alertfeed.js";
 import { countOf, severityBadge } from "./alertlist.js";
 import { silencesAddress } from "./alertrow.js";
 import { parseFilter, writeMatchers } from "./matchers.js";
+import { authorOf } from "./notifications.js";
 import { changeSilence, editSilence, firstClick } from "./silenceform.js";
 
 const alertsListed = 10; // of each silence
@@ -36,7 +37,7 @@ export function silences(root, parameters, signal) {
   const problems = el("div", { class: "notices", role: "status" });
   const list = el("div", { class: "view loose" }, el("p", { class: "note" }, "Loading…"));
   root.append(el("div", { class: "row apart" }, el("div", { class: "row alert-filter" }, find),
-    el("button", { type: "button", class: "needs-admin", onclick: firstClick(() => create([])) }, "New silence")),
+    el("button", { type: "button", class: "needs-silence", onclick: firstClick(() => create([])) }, "New silence")),
   problems, list);
 
   const refusals = new Map(); // by ID: why a silence could not be expired
@@ -90,8 +91,8 @@ function failureNotice({ silencesFailure, silences }) {
 function hasWords(text) {
   const plain = (words) => words.toLowerCase().replaceAll('"', "");
   const words = plain(text).split(/[\s,]+/);
-  return ({ id, matchers, createdBy, comment }) => {
-    const searched = plain([id, writeMatchers(matchers), createdBy, comment].join(" "));
+  return ({ id, matchers, createdBy, token, comment }) => {
+    const searched = plain([id, writeMatchers(matchers), createdBy, token, comment].join(" "));
     return words.every((word) => searched.includes(word));
   };
 }
@@ -109,7 +110,7 @@ function silencedAlerts(alerts) {
 }
 
 function silenceRow(silence, { feed, silenced, actions, refusal }) {
-  const { id, matchers, createdBy, comment, status: { state } } = silence;
+  const { id, matchers, comment, status: { state } } = silence;
   const button = (action, label) =>
     el("button", { type: "button", class: "quiet", "data-key": action, onclick: firstClick(() => actions[action](id)) },
       label);
@@ -118,10 +119,10 @@ function silenceRow(silence, { feed, silenced, actions, refusal }) {
     el("div", { class: "alert-text" },
       el("p", { class: "alert-labels" }, matchers.flatMap((m) => [el("code", {}, writeMatchers([m])), " "])),
       el("p", { class: "annotations" }, comment),
-      el("p", { class: "soft" }, `By ${createdBy || "somebody"} · ${period(silence)}`),
+      el("p", { class: "soft" }, `By ${authorOf(silence)} · ${period(silence)}`),
       alerts && matchedAlerts(silence, alerts),
       refusal && el("p", { class: "problem", role: "alert", "data-key": "refusal" }, refusal)),
-    el("div", { class: "row needs-admin" }, state === "expired" ? button("recreate", "Recreate") :
+    el("div", { class: "row needs-silence" }, state === "expired" ? button("recreate", "Recreate") :
       [button("edit", "Extend or edit"), button("expire", "Expire")]));
 }
 

@@ -85,8 +85,8 @@ const deadlineOf = (path) => (/^\/(aggregate|samples|sql|api\/v1\/query)/.test(p
 
 let scopes = null; // of the token, as the last health report has named them
 
-// isReadOnly reports whether the token is known to change nothing.
-export const isReadOnly = () => scopes !== null && !scopes.split(",").includes("admin");
+// lacksScope reports whether the token is known to lack a scope.
+export const lacksScope = (scope) => scopes !== null && !scopes.split(",").some((s) => s === scope || s === "admin");
 
 // send is the only function that sends the token.
 async function send(path, { method = "GET", body, signal }) {

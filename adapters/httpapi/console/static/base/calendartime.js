@@ -31,6 +31,31 @@ export function roundingOf(text) {
 }
 
 /**
+ * shiftedPeriods moves a range of whole periods, such as last month, by its own length. It returns undefined for
+ * another range, and null if the result would begin in the future.
+ * @param {{ from: string, to: string }} time
+ * @param {number} direction -1 or 1
+ */
+export function shiftedPeriods({ from, to }, direction) {
+  const first = periodsBack(from);
+  const last = to === "" || to === "now" ? first && { ...first, back: 0 } : periodsBack(to);
+  if (first === undefined || last?.unit !== first.unit) return undefined;
+  const by = -direction * (first.back - last.back + 1);
+  if (first.back + by < 0) return null;
+  const write = (/** @type {number} */ back) => `now${back > 0 ? `-${back}${first.unit}` : ""}/${first.unit}`;
+  return { from: write(first.back + by), to: last.back + by > 0 ? write(last.back + by) : "" };
+}
+
+/**
+ * periodsBack reads a time such as now-2M/M, which is two months back.
+ * @param {string} text
+ */
+function periodsBack(text) {
+  const [, back = "0", step, unit] = form.exec((words.get(text.trim()) ?? text.trim()).replaceAll("mo", "M")) ?? [];
+  return unit === undefined || (step ?? unit) !== unit ? undefined : { back: Number(back), unit };
+}
+
+/**
  * readCalendarTime returns milliseconds since 1970, or null for another kind of time.
  * @param {string} text
  * @param {number} now

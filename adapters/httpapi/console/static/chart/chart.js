@@ -5,10 +5,13 @@ import { inTable } from "../base/unit.js";
 import { bothPeriods, valueNear } from "../query/lines.js";
 import { announce, el } from "../widgets/dom.js";
 import { signOf, totalOf } from "./layout.js";
+import { Markers } from "./markers.js";
 import { lineMark, lineStyle, neutralSlot, palette, slotsOf } from "./palette.js";
 import { Plot, fillDot, stroke } from "./plot.js";
 
 export const noLines = { times: [], lines: [] };
+
+const printRatio = 3; // pixels of the canvas for one of the page
 
 // axisEnds ignores an end that is not a number, and both if they leave no room.
 function axisEnds(...ends) {
@@ -19,16 +22,17 @@ function axisEnds(...ends) {
 export class Chart {
   // onZoom(from, to) is called when a part was selected, onBack() when the chart is to go back.
   constructor({ onZoom, onBack }) {
-    this.onZoom = onZoom;
+    this.onZoom = (from, to) => this.span.categories || onZoom(from, to);
+    this.markers = new Markers(() => this.point(null));
     this.base = el("canvas", { "aria-hidden": "true" });
     this.over = el("canvas", { "aria-hidden": "true" });
     this.tip = el("div", { class: "tip", hidden: true });
     this.root = el("div", {
       class: "chart", tabindex: "0", role: "application", "aria-roledescription": "chart", "aria-label": "No values yet",
       onpointermove: (e) => this.move(e), onpointerdown: (e) => this.press(e), onpointerup: (e) => this.release(e),
-      onpointerleave: () => this.point(null), onpointercancel: () => { this.selection = null; this.point(null); },
-      ondblclick: onBack, onkeydown: (e) => this.key(e), onblur: () => this.point(null),
-    }, this.base, this.over, this.tip);
+      onpointerleave: () => this.leave(), onpointercancel: () => { this.selection = null; this.leave(); },
+      ondblclick: onBack, onkeydown: (e) => this.key(e), onblur: () => this.leave(),
+    }, this.base, this.over, this.markers.root, this.tip);
     this.data = noLines;
     this.hidden = new Set(); // keys of lines
     this.slots = new Map(); // by key
@@ -74,7 +78,8 @@ export class Chart {
 
   // show draws lines over the range from, …, to (milliseconds). log selects logarithmic axes, limit is a threshold to
   // mark, and min and max, as numbers or as in the URL, are the ends of the first axis. Each line keeps its style from
-  // the previous data. bars, stacked and boundaries are those of drawingOf in look.js.
+  // the previous data. bars, stacked and boundaries are those of drawingOf in look.js. categories replace the times;
+  // see categories.js.
   show(data, { from, to, label, min, max, ...drawing }) {
     const cursor = data.times.findIndex((time) => time >= this.data.times[this.cursor]); // it stays at its time
     this.cursor = cursor < 0 ? null : cursor;
@@ -88,21 +93,34 @@ export class Chart {
     this.draw();
   }
 
+  // setMarkers draws vertical lines for markers, which are sorted by time.
+  setMarkers(markers) {
+    if (JSON.stringify(markers) === JSON.stringify(this.markers.all)) return;
+    this.markers.all = markers;
+    this.draw();
+  }
+
+  // plotOn returns the plot of the shown lines for a pen.
+  plotOn(pen, width, height) {
+    pen.font = `11.5px ${getComputedStyle(this.root).fontFamily}`;
+    const { data, span, styles } = this;
+    return new Plot(pen, { width, height, data, span, styles, palette: palette(), isHidden: (line) => this.isHidden(line) });
+  }
+
   // draw fits the canvases to the page and draws everything.
   draw() {
     const { clientWidth: width, clientHeight: height } = this.root;
     if (width === 0 || this.span === undefined) return;
-    const ratio = window.devicePixelRatio || 1;
+    const ratio = this.root.closest(".printing") ? printRatio : window.devicePixelRatio || 1;
     for (const canvas of [this.base, this.over]) {
       canvas.width = Math.round(width * ratio);
       canvas.height = Math.round(height * ratio);
       canvas.getContext("2d").scale(ratio, ratio);
     }
     const pen = this.base.getContext("2d");
-    pen.font = `11.5px ${getComputedStyle(this.root).fontFamily}`;
-    const { data, span, styles } = this;
-    this.plot = new Plot(pen, { width, height, data, span, styles, palette: palette(), isHidden: (line) => this.isHidden(line) });
+    this.plot = this.plotOn(pen, width, height);
     this.plot.draw();
+    this.markers.draw(pen, this.plot);
     this.point(this.cursor);
   }
 
@@ -113,11 +131,15 @@ export class Chart {
     const pen = this.over.getContext("2d");
     pen.clearRect(0, 0, this.over.width, this.over.height);
     const time = this.data.times[cursor];
-    this.tip.hidden = time === undefined || Boolean(this.selection);
+    this.tip.hidden = (time === undefined && !this.markers.active) || Boolean(this.selection);
     if (this.selection) this.drawSelection(pen);
     const line = this.data.lines[this.emphasised];
     if (line !== undefined && !this.isHidden(line)) this.plot.drawSeries(pen, this.emphasised, 2.4);
-    if (time === undefined) return;
+    if (time === undefined) {
+      this.tip.replaceChildren(...this.markers.describe());
+      if (this.markers.active) this.placeTip(this.markers.active.x);
+      return;
+    }
     const rows = this.rowsAt(cursor);
     const bar = this.plot.layout.periodAt(cursor);
     if (bar !== undefined) {
@@ -128,7 +150,7 @@ export class Chart {
       const last = Math.min(bar.end, rows[0]?.line.until);
       const title = own === undefined || others.length > 0 ? period(bar, this.plot.layout.calendar) :
         period({ start: last - own, end: last });
-      this.fillTip(time, rows, (left + right) / 2, title);
+      this.fillTip(time, rows, (left + right) / 2, this.span.categories?.[cursor] ?? title);
       return;
     }
     const x = this.plot.x(time);
@@ -198,6 +220,11 @@ export class Chart {
     if (rows.length === 0) this.tip.append(el("div", {}, "no samples"));
     if (rows.length > rowsMax) this.tip.append(el("div", {}, `${rows.length - rowsMax} more`));
     this.tip.append(...totals);
+    this.tip.prepend(...this.markers.describe());
+    this.placeTip(x);
+  }
+
+  placeTip(x) {
     const left = x + 14 + this.tip.offsetWidth > this.root.clientWidth ? x - 14 - this.tip.offsetWidth : x + 14;
     this.tip.style.left = `${Math.max(0, left)}px`;
   }
@@ -232,6 +259,7 @@ export class Chart {
     if (event.button !== 0 || !this.plot) return;
     const x = this.within(event);
     this.selection = { from: x, to: x };
+    this.markers.pointAt(x); // a finger does not move before
     this.root.setPointerCapture(event.pointerId);
   }
 
@@ -240,7 +268,13 @@ export class Chart {
     const x = this.within(event);
     if (this.selection) this.selection.to = x;
     this.height = event.clientY - this.root.getBoundingClientRect().top; // of the pointer, whose line stands out
+    this.markers.pointAt(x);
     this.point(this.nearest(x));
+  }
+
+  leave() {
+    this.markers.active = undefined;
+    this.point(null);
   }
 
   release() {

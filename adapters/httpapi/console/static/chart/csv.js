@@ -23,11 +23,17 @@ export function csvButton(data, title) {
     const [header, ...rows] = Array.isArray(all) ? ofRows(all) : ofLines(all);
     const daily = dayFormat() === "dates" ? dailyColumns(all) : [];
     const table = [header, ...rows.map((row) => row.map((value, i) => (daily[i] ? value?.split("T")[0] : value)))];
-    const link = el("a", { download: `${title().replace(/[^\w.-]+/g, "-").slice(0, 80)}.csv`, href: URL.createObjectURL(new Blob([table.map(line).join("")], { type: "text/csv" })) });
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+    saveFile(new Blob([table.map(line).join("")], { type: "text/csv" }), title(), "csv");
   };
   return el("button", { type: "button", class: "quiet", onclick: save }, "Save as CSV");
+}
+
+// saveFile downloads a file that is named after a title.
+export function saveFile(blob, title, extension) {
+  const download = `${title.replace(/[^\w.-]+/g, "-").slice(0, 80)}.${extension}`;
+  const link = el("a", { download, href: URL.createObjectURL(blob) });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
 
 // dailyColumns says for each column whether it has only starts of days.

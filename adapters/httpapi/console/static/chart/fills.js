@@ -8,7 +8,8 @@
  * @property {(index: number) => boolean} isPale whether a value may be too low, because its window is partial
  */
 
-const opacity = { bar: 0.9, area: 0.5 };
+const opacity = { bar: 0.9, area: 0.5, hatched: 0.12 };
+const hatchDistance = 6;
 const paleness = 0.5;
 const gapShare = 0.16; // of a window's width, between its bars and those of the next
 const outlinedWidthMin = 4;
@@ -34,11 +35,36 @@ export function paintBars(pen, bars, { x, y, isPale }, { lane, lanes }) {
     const width = Math.max(1, edge(lane + 1) - left);
     const [top, bottom] = [bar.base, bar.tip].map((value) => Math.round(y(value))).sort((a, b) => a - b);
     const height = Math.max(1, bottom - top);
-    pen.globalAlpha = globalAlpha * (isDashed ? opacity.area : opacity.bar) * (isPale(i) ? paleness : 1);
+    const isHatched = isPale(i) && width >= outlinedWidthMin;
+    const fill = isHatched ? opacity.hatched : (isDashed ? opacity.area : opacity.bar) * (isPale(i) ? paleness : 1);
+    pen.globalAlpha = globalAlpha * fill;
     pen.fillRect(left, bottom - height, width, height);
     pen.globalAlpha = globalAlpha;
+    if (isHatched) hatch(pen, { left, top: bottom - height, width, height });
     if (isDashed && width >= outlinedWidthMin) pen.strokeRect(left + 0.5, top + 0.5, width - 1, height - 1);
   });
+}
+
+/**
+ * hatch tells a partial bar from one of the period before, which is pale.
+ * @param {CanvasRenderingContext2D} pen
+ * @param {{ left: number, top: number, width: number, height: number }} box
+ */
+function hatch(pen, { left, top, width, height }) {
+  pen.save();
+  pen.setLineDash([]);
+  pen.beginPath();
+  pen.rect(left, top, width, height);
+  pen.clip();
+  pen.lineWidth = 1.6;
+  // An axis that the user has cut can make a bar far higher than the canvas.
+  const end = Math.min(top + height, pen.canvas.height) + width;
+  for (let y = Math.max(top, 0); y < end; y += hatchDistance) {
+    pen.moveTo(left, y);
+    pen.lineTo(left + width, y - width);
+  }
+  pen.stroke();
+  pen.restore();
 }
 
 /**

@@ -5,7 +5,7 @@ const dashes = [[], [8, 4], [2, 3], [12, 3, 2, 3], [5, 3, 2, 3, 2, 3]]; // dash 
 const styles = colors * dashes.length;
 
 // Without a type, the style sheet's colours would be read as text that a canvas does not understand.
-const named = ["--page", "--grid", "--soft", "--selection", "--good", "--poor", "--bad", "--neutral"];
+const named = ["--page", "--grid", "--soft", "--selection", "--good", "--poor", "--bad", "--neutral", "--marker"];
 for (const name of [...named, ...Array.from({ length: colors }, (_, i) => `--line-${i}`)]) {
   CSS.registerProperty({ name, syntax: "<color>", inherits: true, initialValue: "gray" });
 }
@@ -17,7 +17,7 @@ export function palette() {
   return {
     page: read("--page"), grid: read("--grid"), soft: read("--soft"), selection: read("--selection"),
     levels: { ok: read("--good"), warning: read("--poor"), critical: read("--bad") },
-    neutral: read("--neutral"),
+    neutral: read("--neutral"), marker: read("--marker"),
     lines: Array.from({ length: colors }, (_, i) => read(`--line-${i}`)),
   };
 }

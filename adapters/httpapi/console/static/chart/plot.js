@@ -13,6 +13,9 @@ const margin = { top: 10, side: 2, bottom: 28, label: 46 }; // label: at least, 
 const overhang = 4; // of lines and dots beyond the plot
 const toLabel = 10; // from the plot to the labels of an axis
 const labelHeight = 14;
+const labelGap = 8;
+const categoryLabelMin = 48; // the width to which a name is shortened at most
+const categoryLengthMax = 100;
 const earlierOpacity = { usual: 0.38, onAreas: 0.75 };
 const unsettledLine = { opacity: 0.5, dash: [2, 3] };
 
@@ -121,11 +124,32 @@ export class Plot {
   timeLabels() {
     const { from, to } = this.span;
     const { calendar } = this.layout;
+    if (this.span.categories) return this.categoryLabels();
     const count = Math.max(2, Math.floor(this.width / 80));
     const windows = calendar && windowAxis(from, to, count, calendar);
     if (windows) return windows.map(({ start, end }) => [(start + end) / 2, windowTick(start, calendar)]);
     const { ticks, step } = timeAxis(from, to, count);
     return ticks.map((time) => [time, tick(time, step)]);
+  }
+
+  // categoryLabels shortens long names, and skips some if even short ones do not fit.
+  categoryLabels() {
+    const { categories, from, to } = this.span;
+    const widthOf = (text) => this.pen.measureText(text).width + labelGap;
+    const needed = Math.min(categoryLabelMin, Math.max(...categories.map(widthOf)));
+    const every = Math.ceil(needed / (this.width / categories.length));
+    const room = every * this.width / categories.length;
+    return categories.flatMap((name, i) => {
+      if (i % every !== 0) return [];
+      let text = name.slice(0, categoryLengthMax);
+      while (text.length > 1 && widthOf(text === name ? text : `${text}…`) > room) text = text.slice(0, -1);
+      return [[from + (i + 0.5) * (to - from) / categories.length, text === name ? text : `${text}…`]];
+    });
+  }
+
+  // hasUnsettled reports whether a value is drawn as partial.
+  get hasUnsettled() {
+    return this.shown.some((line) => this.data.times.some((time, i) => line.values[i] !== null && isUnsettled(line, time)));
   }
 
   // thresholds returns those that are within their axis, from the bottom up.
@@ -166,7 +190,7 @@ export class Plot {
     }
   }
 
-  // drawSeries draws the unsettled value of a partial window pale, so that it does not look like a drop.
+  // drawSeries draws the unsettled value of a partial window hatched or pale, so that it does not look like a drop.
   drawSeries(pen, index, width) {
     const { times, lines } = this.data;
     const line = lines[index];

@@ -25,7 +25,7 @@ export function statTiles(rows, { queries, large }) {
   /** @param {import("./tiles.js").Tile} tile */
   const draw = (tile) => el("div", {},
     el("dt", { class: showsNames ? "soft" : "unseen" }, tile.name),
-    el("dd", {}, withLevel(chart.text === "name" ? tile.name : textOf(tile), levelOf(tile))),
+    chart.text === "name" ? el("dd", {}, withLevel(tile.name, levelOf(tile))) : figure(tile),
     tile.share !== undefined && el("dd", { class: "share" }, shareText(tile.share)),
     tile.filled !== undefined && el("dd", { class: `bar of-${levelOf(tile)}`, "aria-hidden": "true" },
       el("meter", { value: tile.filled })),
@@ -35,6 +35,18 @@ export function statTiles(rows, { queries, large }) {
   return el("div", {}, el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw)),
     rows.length > tiles.length && el("p", { class: "soft" },
       `and ${count(rows.length - tiles.length)} more`, levels && `; ${levels} in all`));
+}
+
+/**
+ * figure tells the style sheet its length, by which a number is sized to stay on one line.
+ * @param {InstantRow} row
+ */
+function figure(row) {
+  const text = textOf(row);
+  const isNumber = typeof row.value === "number" && row.text === undefined;
+  const element = el("dd", { class: isNumber && "figure" }, withLevel(text, levelOf(row)));
+  element.style.setProperty("--length", text.length);
+  return element;
 }
 
 /**

@@ -24,6 +24,7 @@ import { omissionNotice } from "./omissions.js";
 import { Panel } from "./panel.js";
 import { picker } from "./picker.js";
 import { Refresher } from "./refresher.js";
+import { Report } from "./report.js";
 import { sameChart } from "./saved.js";
 
 const timeOf = ({ span, hasSpan, from, to }) => ({ span, hasSpan, from, to });
@@ -39,6 +40,7 @@ export class Board {
     this.refresher = new Refresher(this, signal);
     this.grid = new Grid((chart) => this.newPanel(chart), () => this.refresher.update());
     this.enlargement = new Enlargement(this.grid, (chart) => this.newPanel(chart, { large: true }), signal);
+    this.report = new Report(this, signal);
     this.offers = new Map(); // of imported variables
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
     const copy = () => createDashboard(dashboard, withoutPanel(this.parameters));
@@ -55,8 +57,9 @@ export class Board {
       el("div", { class: "row apart" },
         el("div", { class: "row wrap heading" }, this.title, this.note),
         el("div", { class: "row wrap board-actions" },
-          kiosk, copyButton(() => location.href, "Copy the link"), actions)),
-      this.removal, this.controls, this.editor?.bar, this.enlargement.root, this.omissions, this.grid.root);
+          kiosk, this.report.button, copyButton(() => location.href, "Copy the link"), actions)),
+      this.report.root, this.removal, this.controls, this.editor?.bar, this.enlargement.root, this.omissions,
+      this.grid.root);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();
@@ -276,7 +279,8 @@ export class Board {
     if (this.isGone) return [];
     const { isOpen, panel } = this.enlargement;
     if (isOpen) return panel === undefined ? [] : [panel];
-    const panels = this.dashboard.imported ? this.grid.visible() : this.panels;
+    const ofImported = () => (this.report.isLoading ? this.grid.expanded() : this.grid.visible());
+    const panels = this.dashboard.imported ? ofImported() : this.panels;
     return panels.toSorted((a, b) => (b.view === "hosts") - (a.view === "hosts"));
   }
 

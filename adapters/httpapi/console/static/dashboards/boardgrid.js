@@ -40,10 +40,14 @@ export class Grid {
     this.shown.forEach((_, panel) => panel.close());
   }
 
-  /** visible returns the panels that are in an expanded row, and in or near the viewport. */
+  /** expanded returns the panels that are in no collapsed row. */
+  expanded() {
+    return [...this.shown.keys()].filter(({ root }) => root.closest("details:not([open])") === null);
+  }
+
+  /** visible returns those of them that are in or near the viewport. */
   visible() {
-    return [...this.shown.keys()].filter(({ root }) => {
-      if (root.closest("details:not([open])") !== null) return false;
+    return this.expanded().filter(({ root }) => {
       const { top, bottom } = root.getBoundingClientRect();
       return bottom >= -nearPixels && top <= innerHeight + nearPixels;
     });
@@ -119,7 +123,12 @@ export class Grid {
 }
 
 const classes = new Map([["stat", "stat-row"], ["hosts", "host-row"]]);
-const classOf = (/** @type {Panel} */ { view }) => classes.get(view) ?? "chart-grid";
+
+/**
+ * classOf puts a ranking among the charts, since it is as high as they are.
+ * @param {Panel} panel
+ */
+const classOf = ({ view, template }) => (template.bar === "ranking" ? undefined : classes.get(view)) ?? "chart-grid";
 
 /**
  * repetitions returns the values of the variables for each chosen value of one of them, up to more than can be shown.

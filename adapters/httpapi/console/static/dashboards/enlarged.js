@@ -9,6 +9,7 @@ import { hasInput, queries, read } from "../query/query.js";
 import { sourceOf } from "../query/sources/source.js";
 import { el, update } from "../widgets/dom.js";
 import { chartRuleAddress } from "../widgets/rulelinks.js";
+import { imageButton } from "../chart/image.js";
 
 /** @typedef {import("./panel.js").Panel} Panel */
 
@@ -44,6 +45,7 @@ export class Enlargement {
   #small;
   #back = el("a", { title: "Escape" }, "‹ All panels");
   #links = el("div", { class: "row" });
+  #image = imageButton(() => /** @type {Panel} */ (this.panel).picture());
   #body = el("div");
   #scrolled = 0;
   #grid;
@@ -57,7 +59,8 @@ export class Enlargement {
   constructor(grid, newPanel, signal) {
     this.#grid = grid;
     this.#newPanel = newPanel;
-    this.root.append(el("div", { class: "row apart panel-actions" }, this.#back, this.#links), this.#body);
+    this.root.append(el("div", { class: "row apart panel-actions" }, this.#back,
+      el("div", { class: "row wrap" }, this.#links, this.#image)), this.#body);
     signal.addEventListener("abort", () => this.panel?.close());
     document.addEventListener("keydown", (event) => {
       const isTaken = event.defaultPrevented || document.querySelector("dialog[open]") !== null;
@@ -101,6 +104,7 @@ export class Enlargement {
       this.panel.link.removeAttribute("href");
     }
     update(this.#links, isResolved && this.panel && linksOf(this.panel));
+    this.#image.hidden = this.panel?.chart === undefined;
     this.open();
   }
 

@@ -13,7 +13,7 @@ import {
 import { isOpen, rangeNameOf, resolved } from "../query/range.js";
 import { subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";
-import { fillChart, fillTitle, undefinedIn } from "../query/variables.js";
+import { choicesText, fillChart, fillTitle, undefinedIn } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
 import { el, keepFocus, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";
@@ -23,6 +23,7 @@ import { legend, names } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
 import { statTiles } from "../chart/stat.js";
 import { instantTable } from "../chart/table.js";
+import { splitAdvice } from "./advice.js";
 import { detachChart } from "./allvalues.js";
 
 const columnsInHalf = 4; // a table with more takes the whole width
@@ -64,7 +65,8 @@ export class Panel {
     this.crosshair = el("div", { class: "crosshair", hidden: true });
     this.chart.root.classList.toggle("small", !large);
     this.chart.root.append(this.crosshair);
-    this.chart.root.addEventListener("pointermove", () => onPoint(this.chart.data.times[this.chart.cursor]));
+    this.chart.root.addEventListener("pointermove", () =>
+      onPoint(this.chart.span?.categories ? undefined : this.chart.data.times[this.chart.cursor]));
     this.chart.root.addEventListener("pointerleave", () => onPoint(undefined));
     this.content.before(this.chart.root);
   }
@@ -137,6 +139,7 @@ export class Panel {
       if (this.saved.title.includes("__")) {
         this.link.textContent = fillVariables(fillTitle(this.saved.title, this.chosen), result.all[0] ?? query);
       }
+      this.loadedRange = range(query);
       const hasData = this.view === "lines" ? this.showLines(query, result) : this.showValues(result);
       this.subtitle.textContent = hasData ? [query.caption, subtitleOf(result.all)].filter(Boolean).join("; ") : "";
       this.explain(result, hasData);
@@ -205,14 +208,26 @@ export class Panel {
     } else if (this.savedZone !== null && this.savedZone !== zoneName() && isPeriod(this.query.from)) {
       warnings.add(`The days are those of ${zoneName()}, and not of ${this.savedZone}.`);
     }
-    if (this.content.scrollHeight > this.content.clientHeight + 20) warnings.add("Scroll for more rows.");
+    const scrolls = this.content.scrollHeight > this.content.clientHeight + 20;
     const unknown = undefinedIn(this.template, this.chosen);
     if (!hasData && unknown.length > 0) warnings.add(`This dashboard has no variable ${unknown.join(" or ")}.`);
     this.root.classList.toggle("empty", !hasData);
+    const parts = [...warnings].map(splitAdvice);
+    this.facts = [...failures.keys(), ...parts.map(({ fact }) => fact)];
     this.notes.replaceChildren(
       ...[...failures.values()].map((failure) => el("p", { class: "problem" }, reasonOf(failure))),
       ...(hasData || failures.size > 0 ? [] : [el("p", { class: "note" }, this.template.empty || "No data")]),
-      ...[...warnings].map((text) => el("p", { class: "soft" }, text)));
+      ...parts.map(({ fact, advice }) => el("p", { class: fact === "" ? "soft advice" : "soft" },
+        fact, advice !== "" && el("span", { class: "advice" }, advice))),
+      ...(scrolls ? [el("p", { class: "soft on-screen" }, "Scroll for more rows.")] : []));
+  }
+
+  // picture returns what an image of the panel's chart shows.
+  picture() {
+    const { chart, link, subtitle, facts, ageMark, chosen } = this;
+    const age = ageMark.isConnected ? [`The values are ${ageMark.textContent}.`] : [];
+    const about = [subtitle.textContent, choicesText(chosen)].filter(Boolean).join(" · ");
+    return { chart, title: link.textContent, subtitle: about, notes: [...facts, ...age] };
   }
 
   // mark draws the crosshair of another panel at a time, or removes it if that is undefined.

@@ -3,7 +3,8 @@
 
 import { canCompare, comparisons } from "../query/comparison.js";
 import { hasDates } from "../query/fit.js";
-import { lookAfterEdit, lookOf, looks, statLookOf, statLooks } from "../query/look.js";
+import { isAggregate } from "../query/functions.js";
+import { lookAfterEdit, lookOf, looks, statLookOf, statLooks, tops } from "../query/look.js";
 import { another, calendar, hasInput, hasRange, moves, read, spans, together, windows } from "../query/query.js";
 import { calendarNameOf, calendarRanges } from "../query/range.js";
 import { el, field, options } from "../widgets/dom.js";
@@ -50,10 +51,10 @@ export function editPanel(saved, board, onSave) {
   };
 
   const edited = (zone = chart.zone) => {
-    const { view, min, max, figures, own_range } = chart;
+    const { view, min, max, figures, own_range, top } = chart;
     const columns = drafts.some(({ ref }) => ref !== "") ? chart.columns : ""; // they end with their queries
     const shared = {
-      ...common(), min, max, figures, columns, own_range, zone, thresholds: thresholds.read(),
+      ...common(), min, max, figures, columns, own_range, top, zone, thresholds: thresholds.read(),
       compare: canCompare(chart) ? chart.compare : "",
       ...looks[drawing.look], ...(view === "stat" && statLooks[drawing.statLook]),
     };
@@ -71,7 +72,9 @@ export function editPanel(saved, board, onSave) {
     ["table", choice("Columns", chart, "columns", [["", "all"], ...columnChoices])],
   ];
   const comparison = choice("Compare with", chart, "compare", [["", "nothing"], ...comparisons]);
+  const series = choice("Series", chart, "top", [["", "auto"], ...tops, "all"]);
   const run = async () => {
+    series.hidden = chart.view !== "" && !drafts.some(isAggregate);
     comparison.hidden = !canCompare(chart);
     for (const [view, control] of viewFields) control.hidden = view !== chart.view;
     list.root.classList.toggle("of-values", chart.view !== "");
@@ -97,7 +100,8 @@ export function editPanel(saved, board, onSave) {
       grow(field("Title", bind(heading, "title", el("input", { name: "title", maxlength: 300 })))), viewTabs(chart)),
     list.root,
     el("div", { class: "fields" },
-      choice("Range", time, "range", [...ranges.all.keys()]), comparison, viewFields.map(([, control]) => control)),
+      choice("Range", time, "range", [...ranges.all.keys()]), comparison, viewFields.map(([, control]) => control),
+      series),
     preview.root,
     el("div", { class: "fields" },
       choice("The reader's range", chart, "own_range", ownRangeChoices),

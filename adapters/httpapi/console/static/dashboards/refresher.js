@@ -74,6 +74,11 @@ export class Refresher {
     return this.#preparation.hasResult;
   }
 
+  /** Whether each panel in view shows a result or a failure. */
+  get isLoaded() {
+    return this.isPrepared && this.#board.panelsInView().every((panel) => this.jobOf(panel).hasResult);
+  }
+
   /** @param {Panel} panel whose queries have changed */
   reset(panel) {
     this.#jobs.get(panel)?.reset();

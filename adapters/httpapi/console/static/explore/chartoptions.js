@@ -4,7 +4,7 @@
 import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
 import { isAggregate } from "../query/functions.js";
 import { languageOf } from "../query/languages.js";
-import { decimalsChoices, statLookOf, statLooks } from "../query/look.js";
+import { decimalsChoices, statLookOf, statLooks, tops } from "../query/look.js";
 import { queries, together } from "../query/query.js";
 import { parseThresholds } from "../query/thresholds.js";
 import { complete } from "../widgets/complete.js";
@@ -105,7 +105,6 @@ function levelsButtons(chart, go) {
 function topChoices(chart) {
   const { usualLines } = languageOf(chart);
   const usual = usualLines === Infinity ? "as queried" : `up to ${usualLines}`;
-  const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);
   return chart.view === "" ? [["", usual], ...tops, "all"] : [["", "all"], ...tops];
 }
 

@@ -12,7 +12,7 @@ import { endOf } from "../query/request.js";
 import { runInstant, runQueries } from "../query/run.js";
 import { announce, el, keepFocus } from "../widgets/dom.js";
 import { Chart, noLines } from "../chart/chart.js";
-import { legend, values } from "../chart/legend.js";
+import { legend, names, values } from "../chart/legend.js";
 import { rowsTable } from "../chart/sqlrows.js";
 import { statTiles } from "../chart/stat.js";
 import { instantTable, plainRows } from "../chart/table.js";
@@ -52,13 +52,16 @@ export class LinesView {
     this.chart.root.hidden = this.legend.hidden = !drawn;
     if (drawn) {
       this.chart.show(data, { ...span, ...drawingOf(chart), label: this.#describe(chart, span) });
-      keepFocus(this.legend, () => this.legend.replaceChildren(legend(data, this.chart)));
-    } else this.values.open = true;
+      const key = span.categories ? names(data, this.chart) : [legend(data, this.chart)];
+      keepFocus(this.legend, () => this.legend.replaceChildren(...key));
+    }
+    if (!drawn || span.categories) this.values.open = true;
     this.#fillValues();
   }
 
-  #describe(chart, { from, to }) {
+  #describe(chart, { from, to, categories }) {
     const title = inWords(chart);
+    if (categories) return `${title}, bars for ${count(categories.length)} categories. Arrow keys read the values.`;
     const text = `${title}, ${seriesCount(chart, this.#data.lines)} from ${moment(from)} to ${moment(to)} ` +
       `${zoneName()}${isLog(chart) ? ", on a logarithmic axis" : ""}. Arrow keys read the values, plus and minus zoom.`;
     if (this.announced !== title) announce(text); // not again at each refresh

@@ -44,6 +44,8 @@ export function statLookOf({ bar, shares }) {
   return bar === "" ? "numbers" : "gauges";
 }
 
+export const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);
+
 export const decimalsChoices = [["", "auto"], "0", "1", "2", "3", "4", "5", "6"];
 
 /**

@@ -2,6 +2,7 @@
 
 import { counted } from "../base/format.js";
 import { unitOf } from "../base/unit.js";
+import { byCategory, categoryWidth } from "./categories.js";
 import { columnOfLabel, parseColumns } from "./columns.js";
 import { fitToDates } from "./dates.js";
 import { withEarlier } from "./earlier.js";
@@ -37,8 +38,19 @@ export async function runQueries(chart, signal) {
   const incomplete = results.some((result) => result.incomplete && !result.hasOthers);
   const data = { ...align(distinct(distinct(lines), "fullName")), unit: results[0]?.unit, incomplete };
   const rows = lines.some(({ earlier }) => earlier) ? null : sqlRowsOf(all, results);
+  const bars = rows !== null && lines.length === 0 && hasBars(chart) ? categoryBars(rows, all[0]) : undefined;
+  if (bars !== undefined) return { all, results, rows, span: bars.span, data: { ...data, ...align(bars.lines) } };
   const span = rows === null || all[0].sql.includes("$from") ? withRoomForEarlier(ends, lines) : spanOf(data, chart);
   return { all, results, data, rows, span };
+}
+
+// categoryBars returns the lines and the span for rows without a time, or undefined if they cannot be drawn.
+function categoryBars(untimed, query) {
+  const { rows, categories } = byCategory(untimed) ?? {};
+  if (rows === undefined) return undefined;
+  const ofCategories = { step: categoryWidth, width: categoryWidth, window: undefined, partial: [] };
+  const lines = linesOf(rows, query, query.analysis).all.map((line) => ({ ...line, ...ofCategories }));
+  return { lines, span: { from: 0, to: categories.length * categoryWidth - 1, categories } };
 }
 
 // prepare returns the queries of a chart with all that their requests depend on: the spacing of their samples, and their

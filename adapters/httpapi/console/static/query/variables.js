@@ -61,6 +61,9 @@ function patternOf(values) {
 // fillTitle returns a title with the chosen values.
 export const fillTitle = (text, chosen) => join(parts(text, chosen), textOf);
 
+// choicesText names the values of variables where their fields cannot be seen, as on paper.
+export const choicesText = (chosen) => [...chosen].map(([name, values]) => `${name}: ${textOf(values)}`).join(" · ");
+
 // fillPlain returns a text with the values themselves, and fillPattern a regular expression that matches them.
 export const fillPlain = (text, chosen) => fillAs("csv", text, chosen);
 export const fillPattern = (text, chosen) => fillAs("regex", text, chosen);

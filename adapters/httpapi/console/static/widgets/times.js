@@ -1,6 +1,8 @@
 // The fields that all queries of a chart share: time range, window and style.
 
 import { now } from "../base/api.js";
+import { windowAt } from "../base/calendar.js";
+import { shiftedPeriods } from "../base/calendartime.js";
 import { milliseconds, moment } from "../base/format.js";
 import { isMoving, readMoment, writeMoment } from "../base/moments.js";
 import { canCompare, comparisons } from "../query/comparison.js";
@@ -22,12 +24,9 @@ export function timeRange(chart, go, { comparison = null, extra = [], more = ["a
     onclick: () => go({ ...chart, span, hasSpan: true, from: "", to: "" }),
   }, span);
   const shift = (text, label, direction) => {
-    const onclick = () => {
-      const { from, to } = range(chart);
-      const by = direction * (to - from) / 2;
-      go(zoomed(chart, from + by, to + by));
-    };
-    return el("button", { type: "button", "aria-label": label, title: label, disabled: isOpen(chart), onclick }, text);
+    const onclick = () => go(shifted(chart, direction));
+    const disabled = isOpen(chart) || shiftedPeriods(chart, direction) === null;
+    return el("button", { type: "button", "aria-label": label, title: label, disabled, onclick }, text);
   };
   return el("div", { class: "times" },
     el("div", { class: "tabs", role: "group", "aria-label": "Time range" },
@@ -35,6 +34,21 @@ export function timeRange(chart, go, { comparison = null, extra = [], more = ["a
     el("div", { class: "periods" }, calendarSelect(chart, go), comparison),
     end(chart, "from", "From", go), end(chart, "to", "To", go), extra,
     canRefresh(chart) && select(chart, "refresh", "Refresh", refreshChoices(chart), go));
+}
+
+// shifted moves calendar periods by their whole length, also typed ones, and other ranges by half of it.
+function shifted(chart, direction) {
+  const periods = shiftedPeriods(chart, direction);
+  if (periods) return { ...chart, ...periods };
+  const { from, to } = range(chart);
+  for (const window of ["1y", "1mo", "1w", "1d"]) {
+    const { start, end: after } = windowAt(from, window);
+    if (start !== from || after !== to + 1) continue;
+    const next = windowAt(direction < 0 ? from - 1 : after, window);
+    return { ...chart, from: iso(next.start), to: iso(next.end - 1) };
+  }
+  const by = direction * (to - from) / 2;
+  return zoomed(chart, from + by, to + by);
 }
 
 function calendarSelect(chart, go) {
