@@ -59,6 +59,7 @@ var attempts = map[string][]attempt{
 		{"/samples?metric=shared&format=parquet", "", ok, true},
 		{"/samples?metric=bravo_only", "", ok, true},
 		{"/samples?metric=__exemplars__", "", ok, false},
+		{"/samples?metric=__notifications__", "", ok, true},
 		{"/samples?metric=shared&format=native&limit=1000", "", ok, true},
 		{"/samples?metric=__exemplars__&format=native&limit=1000", "", ok, true},
 		{"/samples?metric=__metadata__&format=native&limit=1000", "", ok, true},
@@ -102,6 +103,7 @@ var attempts = map[string][]attempt{
 		{"/api/v1/query?query=sum(shared)", "", ok, true},
 		{`/api/v1/query?query=count(%7B__name__%3D~%22.%2B%22%7D)by(__name__)`, "", ok, true},
 		{"/api/v1/query?query=absent(bravo_only)", "", ok, false},
+		{"/api/v1/query?query=shared%5B1h%5D", "", ok, true}, // as for the markers of a dashboard
 	},
 	"GET /api/v1/query_range": {
 		{"/api/v1/query_range?query=max(shared)&step=60&start=FROM&end=TO", "", ok, true},
@@ -114,7 +116,9 @@ var attempts = map[string][]attempt{
 		{"/api/v1/labels", "", ok, true}, {"/api/v1/labels?match[]=shared", "", ok, true},
 	},
 	"GET /api/v1/label/{name}/values": {
-		{"/api/v1/label/__name__/values", "", ok, true}, {"/api/v1/label/team/values", "", ok, true},
+		{"/api/v1/label/__name__/values", "", ok, true},
+		{"/api/v1/label/team/values", "", ok, true},
+		{"/api/v1/label/team/values?match[]=shared&start=FROM&end=TO", "", ok, true}, // as for a variable
 	},
 	"GET /api/v1/metadata": {
 		{"/api/v1/metadata", "", ok, true}, {"/api/v1/metadata?metric=bravo_only", "", ok, true},
@@ -180,7 +184,7 @@ var attempts = map[string][]attempt{
 	"GET /api/v2/buckets":  {{"/api/v2/buckets", "", ok, false}},
 	"POST /api/v2/buckets": {{"/api/v2/buckets", `{"name":"x"}`, created, false}},
 
-	"GET /alerts/notifications": {{"/alerts/notifications", "", rejected, false}},
+	"GET /alerts/notifications":   {{"/alerts/notifications", "", rejected, false}},
 	"POST /alerts/test":           {{"/alerts/test", "", rejected, false}},
 	"GET /api/v2/status":          {{"/api/v2/status", "", ok, false}},
 	"GET /api/v2/receivers":       {{"/api/v2/receivers", "", ok, false}},
@@ -195,11 +199,11 @@ var attempts = map[string][]attempt{
 	"GET /api/v2/silence/{id}":    {{"/api/v2/silence/x", "", rejected, false}},
 	"DELETE /api/v2/silence/{id}": {{"/api/v2/silence/x", "", rejected, false}},
 	"DELETE /metrics/{name}":      {{"/metrics/shared", "", rejected, false}},
-	"GET /dashboards":             {{"/dashboards", "", rejected, false}},
+	"GET /dashboards":             {{"/dashboards", "", ok, true}},
 	"POST /dashboards":            {{"/dashboards", `{"name":"x","charts":[]}`, rejected, false}},
-	"GET /dashboards/{name}":      {{"/dashboards/x", "", rejected, false}},
-	"PUT /dashboards/{name}":      {{"/dashboards/x", `{"charts":[]}`, rejected, false}},
-	"DELETE /dashboards/{name}":   {{"/dashboards/x", "", rejected, false}},
+	"GET /dashboards/{name}":      {{"/dashboards/usage", "", ok, true}, {"/dashboards/other", "", unknown, true}},
+	"PUT /dashboards/{name}":      {{"/dashboards/usage", `{"charts":[]}`, rejected, false}},
+	"DELETE /dashboards/{name}":   {{"/dashboards/usage", "", rejected, false}},
 	"DELETE /senders/{id}":        {{"/senders/x", "", rejected, false}},
 	"DELETE /queries/{id}":        {{"/queries/x", "", rejected, false}},
 	"GET /debug/pprof/{profile}":  {{"/debug/pprof/heap", "", rejected, false}},
@@ -241,6 +245,15 @@ var attempts = map[string][]attempt{
 	"PUT /api/v1/admin/tsdb/delete_series":     {{deleteShared + "&dry_run=true", "", rejected, false}},
 	"POST /api/v1/admin/tsdb/clean_tombstones": {{"/api/v1/admin/tsdb/clean_tombstones", "", rejected, false}},
 	"PUT /api/v1/admin/tsdb/clean_tombstones":  {{"/api/v1/admin/tsdb/clean_tombstones", "", rejected, false}},
+}
+
+// bravoDashboards name the team bravo wherever another team must not see it.
+var bravoDashboards = map[string]string{
+	"/dashboards/usage": `{"charts":[{"title":"Usage","questions":"metric=shared"}],"markers":"shared",` +
+		`"shared_with":["alpha","bravo","named"],"omitted":[{"panel":"bravo","reason":"bravo"}],"variables":[` +
+		`{"name":"team","label":"team","kind":"label_values","default":["bravo"],"values":["bravo"],"texts":["bravo"]}]}`,
+	"/dashboards/other":    `{"charts":[{"title":"bravo","questions":"metric=shared"}],"shared_with":["bravo"]}`,
+	"/dashboards/of-bravo": `{"charts":[]}`,
 }
 
 const deleteShared = "/api/v1/admin/tsdb/delete_series?match[]=shared"
@@ -312,6 +325,21 @@ named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 				data); status != done {
 				t.Fatalf("%d %s", status, body)
 			}
+		}
+		for path, body := range bravoDashboards {
+			if status, body := doRequestWith(t, n, "token-of-root", http.MethodPut, path, body); status != ok {
+				t.Fatalf("%d %s", status, body)
+			}
+		}
+		if status, body := doRequestWith(
+			t,
+			n,
+			"token-of-root",
+			http.MethodPost,
+			"/metrics",
+			`{"metric_name":"__notifications__","value":1,"tags":{"team":"alpha","__key__":"bravo"}}`,
+		); status != created {
+			t.Fatalf("%d %s", status, body)
 		}
 		for _, operation := range operations(t, n) {
 			list := attempts[operation]

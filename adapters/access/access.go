@@ -109,6 +109,7 @@ func (c Caller) part(s Scope) metric.Part {
 // resends all of it.
 func (c Caller) Permission() (p inbound.Permission, limited bool) {
 	p = c.permission
+	p.Name = c.name
 	if c.samplesMax > 0 {
 		begun := false // guarded by the usage's lock
 		p.Admit = func(samples int) error { return c.admit(samples, &begun) }

@@ -72,6 +72,7 @@ func (s *Server) postDashboard(x *response.Exchange, r *http.Request, _ map[stri
 		d.Revision = inbound.AnyRevision
 	}
 	x.Changes("name", d.Name)
+	auditSharing(x, d)
 	ctx, cancel, err := adminContextFromParams(x, p, r, AdminTimeoutDefault)
 	if err != nil {
 		return err
@@ -159,7 +160,10 @@ func decodeExport(file []byte) (inbound.Dashboard, error) {
 			Parameters chartparams.Fields `json:"parameters"`
 		} `json:"charts"`
 	}
-	export.Variables = []variableJSON{} // a file without variables replaces the stored ones, too
+	// A file is the whole dashboard, so it also removes the variables, markers and sharing that it lacks.
+	export.Variables = []variableJSON{}
+	export.Markers = new("")
+	export.SharedWith = []string{}
 	decoder := json.NewDecoder(bytes.NewReader(file))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&export); err != nil {

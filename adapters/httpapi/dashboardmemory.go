@@ -41,11 +41,15 @@ func (m *dashboardMemory) admit(file []byte) (hasCharts bool, err error) {
 	if err := m.grow(inbound.DashboardMemoryFactor * int64(len(file))); err != nil {
 		return false, err
 	}
-	var lists struct{ Charts, Variables, Omitted countedList }
+	var lists struct {
+		Charts, Variables, Omitted countedList
+		SharedWith                 countedList `json:"shared_with"`
+	}
 	decoder := json.NewDecoder(bytes.NewReader(file))
 	isValid := decoder.Decode(&lists) == nil && len(bytes.TrimSpace(file[decoder.InputOffset():])) == 0
 	counts := inbound.DashboardCounts{
 		Charts: lists.Charts.items, Variables: lists.Variables.items, Omitted: lists.Omitted.items,
+		Shares: lists.SharedWith.items,
 	}
 	if err := counts.Check(); err != nil {
 		return false, err

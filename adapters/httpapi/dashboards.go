@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
@@ -21,6 +22,9 @@ type (
 		Charts    []chartJSON    `json:"charts"`
 		Variables []variableJSON `json:"variables,omitempty"`
 		Omitted   []remarkJSON   `json:"omitted,omitempty"`
+
+		Markers    *string  `json:"markers,omitempty"`
+		SharedWith []string `json:"shared_with,omitempty"`
 	}
 	variableJSON struct {
 		Name  string `json:"name"`
@@ -62,6 +66,10 @@ func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 	j := dashboardJSON{
 		Name: d.Name, Revision: d.Revision, Imported: d.Imported, Version: d.Version, Charts: []chartJSON{},
 	}
+	j.SharedWith = d.SharedWith
+	if d.Markers != nil && *d.Markers != "" {
+		j.Markers = d.Markers
+	}
 	for _, c := range d.Charts {
 		j.Charts = append(j.Charts, chartJSON{chartFields: chartFields(c)})
 	}
@@ -74,9 +82,11 @@ func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 	return j
 }
 
-// dashboard is the inverse of dashboardJSONOf. Absent variables and omitted panels stay nil.
+// dashboard is the inverse of dashboardJSONOf. Absent fields stay nil.
 func (j dashboardJSON) dashboard() inbound.Dashboard {
 	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported, Version: j.Version}
+	d.Markers = j.Markers
+	d.SharedWith = j.SharedWith
 	for _, c := range j.Charts {
 		d.Charts = append(d.Charts, inbound.Chart(c.chartFields))
 	}
@@ -128,8 +138,8 @@ func (s *Server) getDashboard(x *response.Exchange, r *http.Request, vars map[st
 	}, dashboardJSONOf)
 }
 
-// putDashboard sets the charts of a dashboard, and its variables if the body has that field. If it has a revision, only
-// that revision is replaced.
+// putDashboard sets the charts of a dashboard, and the other fields that the body has. If it has a revision, only that
+// revision is replaced.
 func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[string]string) error {
 	name, err := pathName(vars)
 	if err != nil {
@@ -167,9 +177,18 @@ func (s *Server) putDashboard(x *response.Exchange, r *http.Request, vars map[st
 	}
 	d := body.dashboard()
 	d.Name = name
+	auditSharing(x, d)
 	return serveAdmin(x, r, func(ctx context.Context) (inbound.Dashboard, error) {
 		return s.ports.Dashboards.SetDashboard(ctx, d)
 	}, dashboardJSONOf)
+}
+
+// auditSharing logs the tokens to which a change gives access.
+func auditSharing(x *response.Exchange, d inbound.Dashboard) {
+	const bytesMax = 4096
+	if names := strings.Join(d.SharedWith, " "); d.SharedWith != nil {
+		x.Changes("shared_with", names[:min(len(names), bytesMax)])
+	}
 }
 
 // deleteDashboard removes a dashboard.

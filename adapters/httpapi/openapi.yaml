@@ -1904,7 +1904,7 @@ paths:
       operationId: listDashboards
       tags: [Dashboards]
       security: *readers
-      summary: List all dashboards
+      summary: List all dashboards, or for a token with a selector those that are shared with it
       responses:
         "200":
           description: Sorted by name
@@ -1982,6 +1982,8 @@ paths:
                 omitted: {$ref: "#/components/schemas/OmittedPanels"}
                 charts: {$ref: "#/components/schemas/Charts"}
                 variables: {$ref: "#/components/schemas/Variables"}
+                markers: {$ref: "#/components/schemas/Markers"}
+                shared_with: {$ref: "#/components/schemas/SharedWith"}
             example: {charts: [{title: Load, questions: metric=load&by=host}]}
       responses:
         "200": *dashboard
@@ -2183,6 +2185,17 @@ components:
         omitted: {$ref: "#/components/schemas/OmittedPanels"}
         charts: {$ref: "#/components/schemas/Charts"}
         variables: {$ref: "#/components/schemas/Variables"}
+        markers: {$ref: "#/components/schemas/Markers"}
+        shared_with: {$ref: "#/components/schemas/SharedWith"}
+    Markers:
+      type: string
+      maxLength: 2000
+      description: A series selector, each of whose samples the charts mark. A PUT without this field keeps it, and "" removes it.
+    SharedWith:
+      type: array
+      maxItems: 10000
+      description: The names of the tokens with a selector that may open it. A PUT without this field keeps them.
+      items: {type: string}
     OmittedPanels:
       type: array
       description: The panels that an import could not convert. A change of one revision without this field keeps them.

@@ -69,9 +69,9 @@ func (s *Server) route() {
 		"/rules/{name}/edit":     {Methods: routes.Post(access.Admin, s.needsPorts(s.postRuleEdit))},
 		"/rules/{name}/evaluate": {Methods: routes.Post(access.Admin, s.needsPorts(s.postBackfill))},
 
-		"/dashboards": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboards)).
+		"/dashboards": {Methods: routes.Get(access.Read, s.needsPorts(s.getDashboards)).
 			Post(access.Admin, s.needsPorts(s.postDashboard))},
-		"/dashboards/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getDashboard)).
+		"/dashboards/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getDashboard)).
 			Put(access.Admin, s.needsPorts(s.putDashboard)).
 			Delete(access.Admin, s.needsPorts(s.deleteDashboard))},
 

@@ -45,9 +45,9 @@ func TestEveryRouteHasItsScope(t *testing.T) {
 			table.WriteString(method + " " + pattern + " " + scope.String() + "\n")
 			for token, may := range map[string][]access.Scope{
 				"reader-token": {access.Read}, "writer-token": {access.Write},
-				"both-token": {access.Read, access.Write},
+				"both-token":    {access.Read, access.Write},
 				"silence-token": {access.Silence}, "oncall-token": {access.Read, access.Silence},
-				token:        {access.Read, access.Write, access.Silence, access.Admin},
+				token: {access.Read, access.Write, access.Silence, access.Admin},
 			} {
 				w := rg.do(request(method, strings.NewReplacer("{name}", "m", "{id}", "n").Replace(pattern), "",
 					"Authorization", "Bearer "+token))
@@ -195,7 +195,9 @@ func TestSilencesNameTheirToken(t *testing.T) {
 		`"createdBy":"Kim","token":"admin"}`
 	const requests = 2 * sampledLinesMax
 	for range requests {
-		if w := rg.do(request("POST", "/api/v2/silences", body, "Authorization", "Bearer oncall-token")); w.Code != 200 {
+		if w := rg.do(
+			request("POST", "/api/v2/silences", body, "Authorization", "Bearer oncall-token"),
+		); w.Code != 200 {
 			t.Fatalf("POST: %d %s", w.Code, w.Body)
 		}
 	}

@@ -24,8 +24,8 @@ type UseCases struct {
 	Notifications inbound.Notifications
 }
 
-// Administration rejects every request of callers who may not both read and write all series. Token scopes keep most
-// such callers out earlier.
+// Administration rejects every request of callers who may not both read and write all series, except for reads of
+// the dashboards that are shared with them. Token scopes keep most such callers out earlier.
 type Administration struct{ next UseCases }
 
 var (

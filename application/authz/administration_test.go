@@ -42,7 +42,8 @@ func TestAdministrationGuardsEveryMethod(t *testing.T) {
 		for method := range field.Type.Methods() {
 			signature := method.Type
 			last := signature.NumOut() - 1
-			if signature.Out(last) != reflect.TypeFor[error]() {
+			isShared := method.Name == "Dashboard" || method.Name == "EachDashboard" // see TestSharedDashboards
+			if isShared || signature.Out(last) != reflect.TypeFor[error]() {
 				continue
 			}
 			call := func(ctx context.Context) error {

@@ -18,6 +18,7 @@ const kind = "dashboard"
 // Service implements inbound.Dashboards.
 type Service struct {
 	documents outbound.Documents
+	cluster   Cluster
 	memory    aggregate.MemoryBudget
 	decoding  chan struct{} // has a value during a read
 }
@@ -25,8 +26,8 @@ type Service struct {
 var _ inbound.Dashboards = (*Service)(nil)
 
 // New returns a service that stores dashboards in documents, and charges memory with those that it reads.
-func New(documents outbound.Documents, memory aggregate.MemoryBudget) *Service {
-	return &Service{documents: documents, memory: memory, decoding: make(chan struct{}, 1)}
+func New(documents outbound.Documents, cluster Cluster, memory aggregate.MemoryBudget) *Service {
+	return &Service{documents: documents, cluster: cluster, memory: memory, decoding: make(chan struct{}, 1)}
 }
 
 // EachDashboard implements inbound.Dashboards.
@@ -102,19 +103,26 @@ func (s *Service) SetDashboard(ctx context.Context, d inbound.Dashboard) (inboun
 	if err := validate(d); err != nil {
 		return inbound.Dashboard{}, err
 	}
-	replacesAll := d.Variables != nil && (d.Revision == 0 || d.Revision == inbound.AnyRevision)
-	if replacesAll {
+	if replacesContent(d) && d.Markers != nil && d.SharedWith != nil {
 		return s.put(ctx, d)
 	}
 	return s.update(ctx, d)
 }
 
-// update changes the stored dashboard, and keeps its variables unless d has some. The write is conditional on the
-// revision that was read, so that it undoes no concurrent change of the variables. A caller that named no revision
-// expects no conflict: for it the write is retried until ctx ends.
+// replacesContent reports whether a change keeps at most the markers and the sharing of a stored dashboard.
+func replacesContent(d inbound.Dashboard) bool {
+	return d.Variables != nil && (d.Revision == 0 || d.Revision == inbound.AnyRevision)
+}
+
+// update changes the stored dashboard, and keeps what d omits. The write is conditional on the revision that was read,
+// so that it undoes no concurrent change of that. A caller that named no revision expects no conflict: for it the write
+// is retried until ctx ends.
 func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
 	keepsVariables := d.Variables == nil
-	keepsOmitted := d.Omitted == nil
+	keepsImport := !replacesContent(d)
+	keepsOmitted := keepsImport && d.Omitted == nil
+	keepsMarkers := d.Markers == nil
+	keepsSharing := d.SharedWith == nil
 	unconditional := d.Revision == inbound.AnyRevision
 	for {
 		current, err := s.readBeside(ctx, d)
@@ -126,12 +134,18 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 				return inbound.Dashboard{}, err
 			}
 		}
-		d.Imported = d.Imported || current.Imported
+		d.Imported = d.Imported || (keepsImport && current.Imported)
 		if keepsVariables {
 			d.Variables = current.Variables
 		}
 		if keepsOmitted {
 			d.Omitted = current.Omitted
+		}
+		if keepsMarkers {
+			d.Markers = current.Markers
+		}
+		if keepsSharing {
+			d.SharedWith = current.SharedWith
 		}
 		if unconditional {
 			d.Revision = current.Revision
@@ -163,6 +177,9 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
+	if err := s.checkSharing(d); err != nil {
+		return inbound.Dashboard{}, err
+	}
 	d.Imported = d.Imported || usesImportedFields(d)
 	d.Version = versionOf(d)
 	document, err := encode(d)

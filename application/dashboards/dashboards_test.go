@@ -10,6 +10,7 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -18,11 +19,20 @@ import (
 
 const kind = "dashboard"
 
+// level is a cluster of a format level.
+type level cluster.FormatLevel
+
+func (l level) State() *cluster.State {
+	state := &cluster.State{}
+	_ = state.SetFormatLevel(cluster.FormatLevel(l)) // any level is above that of a new state
+	return state
+}
+
 func newService(t *testing.T) (*dashboards.Service, *outboundmock.MockDocumentsMockRecorder) {
 	t.Helper()
 	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 	documents.EXPECT().Sizes(kind).Return(map[string]int{"team": len(stored.Content)}, nil).AnyTimes()
-	return dashboards.New(documents, &budget{limit: 1 << 20}), documents.EXPECT()
+	return dashboards.New(documents, level(cluster.Level8), &budget{limit: 1 << 20}), documents.EXPECT()
 }
 
 // The stored form is released, so it is spelled out.
@@ -131,6 +141,8 @@ func TestRemoveDashboard(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	s, documents := newService(t)
+	documents.Fence(gomock.Any())
+	documents.Get(kind, gomock.Any()).Return(stored, nil)
 	documents.Put(gomock.Any(), gomock.Any())
 	chart := inbound.Chart{Title: strings.Repeat("x", inbound.ChartTitleBytesMax), Queries: strings.Repeat("x",
 		inbound.ChartQueriesBytesMax)}
@@ -175,4 +187,23 @@ func TestLimits(t *testing.T) {
 			t.Errorf("%s: %v, want it rejected", what, err)
 		}
 	}
+}
+
+func TestMarkersAndSharingNeedLevel8(t *testing.T) {
+	f := func(at level, markers string, sharedWith []string, want string) {
+		t.Helper()
+		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+		if want != "" {
+			documents.EXPECT().Put(gomock.Any(), outbound.Document{Kind: kind, Name: "team", Content: []byte(want)})
+		}
+		d := inbound.Dashboard{Name: "team", Variables: []inbound.Variable{}, Markers: &markers, SharedWith: sharedWith}
+		_, err := dashboards.New(documents, at, &budget{}).SetDashboard(t.Context(), d)
+		if (err != nil) != (want == "") || (err != nil && fault.From(err).Code() != "upgrade_needed") {
+			t.Errorf("level %d, markers %q, shared with %q: %v, want to store %q", at, markers, sharedWith, err, want)
+		}
+	}
+	f(7, "deploy", []string{}, "")
+	f(7, "", []string{"acme"}, "")
+	f(7, "", []string{}, `{"charts":[]}`)
+	f(8, "deploy", []string{"acme"}, `{"charts":[],"markers":"deploy","shared_with":["acme"]}`)
 }

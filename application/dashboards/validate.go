@@ -17,7 +17,9 @@ func validate(d inbound.Dashboard) error {
 		return fault.Field("version", fmt.Sprintf("is %d", d.Version),
 			fmt.Sprintf("at most %d; send the dashboard to an upgraded node", inbound.DashboardVersion))
 	}
-	counts := inbound.DashboardCounts{Charts: len(d.Charts), Variables: len(d.Variables), Omitted: len(d.Omitted)}
+	counts := inbound.DashboardCounts{
+		Charts: len(d.Charts), Variables: len(d.Variables), Omitted: len(d.Omitted), Shares: len(d.SharedWith),
+	}
 	return cmp.Or(counts.Check(), validateCharts(d.Charts), validateVariables(d.Variables))
 }
 

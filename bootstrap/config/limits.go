@@ -97,6 +97,8 @@ var writeLimits = []limit{
 	{"a chart's title, bytes", inbound.ChartTitleBytesMax, errArgument},
 	{"a chart's description, bytes", inbound.ChartDescriptionBytesMax, errArgument},
 	{"a chart's queries, bytes", inbound.ChartQueriesBytesMax, errArgument},
+	{"tokens that a dashboard is shared with", inbound.DashboardSharesMax, errArgument},
+	{"the selector of a dashboard's markers, bytes", inbound.DashboardMarkersBytesMax, errArgument},
 	{"variables of a dashboard", inbound.DashboardVariablesMax, errArgument},
 	{"a variable's name, bytes", inbound.VariableNameBytesMax, errArgument},
 	{"a variable's label, bytes", inbound.VariableLabelBytesMax, errArgument},

@@ -21,17 +21,23 @@ const (
 	VariableNameBytesMax  = 64
 	VariableLabelBytesMax = 256
 	VariableMatchBytesMax = 2000
+
+	DashboardMarkersBytesMax = 2000
+	DashboardSharesMax       = 10_000
 )
 
 // DashboardMemoryFactor is the memory for reading or storing a dashboard, as a multiple of its text.
 const DashboardMemoryFactor = 12
 
 // DashboardCounts are the lengths of a dashboard's lists, which a decoder can check before it builds them.
-type DashboardCounts struct{ Charts, Variables, Omitted int }
+type DashboardCounts struct{ Charts, Variables, Omitted, Shares int }
 
 // Check returns Invalid (invalid_argument) if a list exceeds its limit.
 func (c DashboardCounts) Check() error {
 	switch {
+	case c.Shares > DashboardSharesMax:
+		return fault.Field("shared_with", fmt.Sprintf("has %d names", c.Shares),
+			fmt.Sprintf("at most %d", DashboardSharesMax))
 	case c.Omitted > DashboardChartsMax:
 		return fault.Field("omitted", fmt.Sprintf("has %d panels", c.Omitted),
 			fmt.Sprintf("at most %d", DashboardChartsMax))
@@ -116,6 +122,10 @@ type Dashboard struct {
 	Charts    []Chart
 	Variables []Variable
 	Omitted   []OmittedPanel
+	// Markers is a series selector, each of whose samples the charts mark. It may refer to variables.
+	Markers *string
+	// SharedWith has the names of the tokens with a selector that may open the dashboard.
+	SharedWith []string
 }
 
 // Dashboards stores dashboards for the whole cluster.
@@ -130,6 +140,8 @@ type Dashboards interface {
 	// AnyRevision. Nil Variables keep the stored ones, and an empty slice removes them. It returns what is stored.
 	// A change of one revision of an imported dashboard must have Imported set, and needs a Version to remove that
 	// version's settings from a chart. It keeps Omitted if that is nil.
+	// Nil Markers and a nil SharedWith keep the stored ones, and empty ones remove them. Storing either below format
+	// level 8 is Conflict (upgrade_needed).
 	// Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)
 	// RemoveDashboard removes a dashboard, or returns NotFound (document_unknown).

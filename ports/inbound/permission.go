@@ -9,6 +9,8 @@ import (
 // Permission says which series a caller may read, and which it may store. The zero Permission is for all.
 type Permission struct {
 	Reads, Writes metric.Part
+	// Name is that of the caller's token. Dashboards are shared with it.
+	Name string
 	// NoClusterState excludes the metrics that hold the cluster's monitoring state from Writes.
 	NoClusterState bool
 	// Admit counts samples that are to be stored, or returns an error of kind Exhausted. If nil, there is no limit.

@@ -222,7 +222,7 @@ func alertsWithLesserTokens(t *testing.T, u *user) {
 	u.script("api.setToken('viewer-token-0123456789')")
 	u.visit("#/alerts?view=silences&find=machine")
 	u.click("Expire")
-	u.see("This token may not change silences", "scope admin")
+	u.see("This token may not change silences", "scope silence")
 	u.script("api.setToken('shop-token-0123456789abc')")
 	u.visit("#/alerts")
 	u.see("This token is restricted", "2 suppressed", "silenced")

@@ -39,3 +39,24 @@ func (w *world) importDashboard() error {
 		return err
 	})
 }
+
+// shareDashboard gives a dashboard markers and a sharing, which a later change of its charts must keep.
+func (w *world) shareDashboard() error {
+	w.serial++
+	path := fmt.Sprint("/dashboards/shared", w.serial)
+	const settings = `"markers":"deploy","shared_with":["acme"]`
+	err := w.change(local, call(http.MethodPut, path, `{"charts":[],`+settings+"}"))
+	if err != nil && (strings.Contains(err.Error(), "upgrade_needed") || strings.Contains(err.Error(), "invalid_json")) {
+		return errSkip // the upgrade has not ended
+	}
+	if err != nil {
+		return err
+	}
+	return w.change(local, func(ctx context.Context, c *node.Client) error {
+		stored, err := send(ctx, c, http.MethodPut, path, `{"charts":[{"questions":"metric=m"}],"variables":[]}`)
+		if err == nil && !strings.Contains(stored, settings) {
+			return fmt.Errorf("the dashboard is %s, want it to keep %s", stored, settings)
+		}
+		return err
+	})
+}

@@ -73,6 +73,7 @@ var operations = []row{
 	{name: "series-end", weight: 0.5, do: (*world).endSeries},
 	{name: "flush", weight: 1, do: (*world).flush},
 	{name: "dashboard-import", weight: 0.5, do: (*world).importDashboard},
+	{name: "dashboard-share", weight: 0.5, do: (*world).shareDashboard},
 
 	{name: "concurrent-imports", weight: 0.7, do: (*world).overlapImports},
 	{name: "concurrent-histories", weight: 0.5, do: (*world).overlapHistories},

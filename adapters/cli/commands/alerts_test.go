@@ -11,8 +11,14 @@ func TestAlerts(t *testing.T) {
 	f.expect("alerts", 0, f.results[request], request, routed)
 	const pending = `{"labels":{"alertname":"Slow","host":"b","az":"x"},"annotations":{},"state":"pending","activeAt":"2026-01-02T03:04:05.5Z","value":"1.5e+00"}`
 	f.results[request] = `{"status":"success","data":{"alerts":[` + pending + `]}}`
-	f.expect("alerts -o table", 0, `STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED  NOTIFIED
-pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`, request, routed)
+	f.expect(
+		"alerts -o table",
+		0,
+		`STATE    ALERT  LABELS       ACTIVE SINCE         VALUE  SUMMARY  SUPPRESSED  NOTIFIED
+pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`,
+		request,
+		routed,
+	)
 	f.expect("alerts -o csv", 0,
 		"state,alert,labels,active_since,value,summary,suppressed,notified\npending,Slow,az=x "+
 			"host=b,2026-01-02T03:04:05.5Z,1.5,,,", request, routed)

@@ -2,7 +2,7 @@
 
 import { now } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
-import { moment, period } from "../base/format.js";
+import { counted, moment, period } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
 import { canCompare, comparisons } from "../query/comparison.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
@@ -20,6 +20,7 @@ import { Enlargement, withoutPanel } from "./enlarged.js";
 import { follow } from "./follower.js";
 import { HostPanel, listsHosts } from "./hostpanel.js";
 import { intervalOf } from "./interval.js";
+import { MarkerFeed } from "./markerfeed.js";
 import { omissionNotice } from "./omissions.js";
 import { Panel } from "./panel.js";
 import { picker } from "./picker.js";
@@ -40,6 +41,8 @@ export class Board {
     this.refresher = new Refresher(this, signal);
     this.grid = new Grid((chart) => this.newPanel(chart), () => this.refresher.update());
     this.enlargement = new Enlargement(this.grid, (chart) => this.newPanel(chart, { large: true }), signal);
+    this.markers = new MarkerFeed();
+    this.sharing = el("span", { class: "suppressed on-screen" });
     this.report = new Report(this, signal);
     this.offers = new Map(); // of imported variables
     this.editor = dashboard.revision === undefined ? null : new BoardEditor(this);
@@ -55,11 +58,11 @@ export class Board {
     this.removal = el("p", { class: "alarm removal", role: "alert" });
     this.root = el("div", { class: "board" },
       el("div", { class: "row apart" },
-        el("div", { class: "row wrap heading" }, this.title, this.note),
+        el("div", { class: "row wrap heading" }, this.title, this.sharing, this.note),
         el("div", { class: "row wrap board-actions" },
           kiosk, this.report.button, copyButton(() => location.href, "Copy the link"), actions)),
-      this.report.root, this.removal, this.controls, this.editor?.bar, this.enlargement.root, this.omissions,
-      this.grid.root);
+      this.report.root, this.removal, this.controls, this.editor?.bar, this.markers.root, this.enlargement.root,
+      this.omissions, this.grid.root);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();
@@ -97,6 +100,9 @@ export class Board {
     this.root.classList.remove("gone");
     this.removal.replaceChildren();
     update(this.title, dashboard.name);
+    const shares = dashboard.shared_with ?? [];
+    Object.assign(this.sharing, { hidden: shares.length === 0, title: shares.join(", ") });
+    update(this.sharing, `shared with ${counted(shares.length, "token")}`);
     if (this.parameters.get("name") !== dashboard.name) {
       this.parameters.set("name", dashboard.name);
       history.replaceState(null, "", `#/dashboards?${this.parameters}`);
@@ -228,6 +234,8 @@ export class Board {
       select: (panel, chosen) => this.select(panel, chosen),
     });
     this.editor?.setAvailable(!this.enlargement.isOpen);
+    const shown = { chosen: this.chosen, time: this.shownTime, panels: this.shownPanels() };
+    if (this.markers.select(this.dashboard.markers ?? "", shown)) this.refresher.reset(this.markers);
   }
 
   replaceControls(replace) {
@@ -269,19 +277,25 @@ export class Board {
     return [...new Set([from, to].map((start) => period({ start }, "1d")))].join(" – ");
   }
 
-  // allPanels includes the repetitions and the enlarged one.
-  allPanels() {
+  // shownPanels includes the repetitions and the enlarged one.
+  shownPanels() {
     return [...this.grid.shown.keys(), this.enlargement.panel].filter(Boolean);
+  }
+
+  // allPanels also has the markers, which are loaded like a panel.
+  allPanels() {
+    return [...this.shownPanels(), this.markers];
   }
 
   // panelsInView returns those to load. An imported dashboard may have hundreds, which wait until they are visible.
   panelsInView() {
     if (this.isGone) return [];
     const { isOpen, panel } = this.enlargement;
-    if (isOpen) return panel === undefined ? [] : [panel];
+    const markers = this.markers.isNeeded ? [this.markers] : [];
+    if (isOpen) return panel === undefined ? [] : [panel, ...markers];
     const ofImported = () => (this.report.isLoading ? this.grid.expanded() : this.grid.visible());
     const panels = this.dashboard.imported ? ofImported() : this.panels;
-    return panels.toSorted((a, b) => (b.view === "hosts") - (a.view === "hosts"));
+    return [...markers, ...panels].sort((a, b) => (b.view === "hosts") - (a.view === "hosts"));
   }
 
   // resolve reads the choices of imported variables. Each refresh does so, since "All" must include new hosts.

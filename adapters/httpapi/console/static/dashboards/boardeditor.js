@@ -2,6 +2,7 @@
 
 import { request } from "../base/api.js";
 import { dialog, el, field } from "../widgets/dom.js";
+import { editMarkers, editSharing } from "./boardsettings.js";
 import { editPanel } from "./paneleditor.js";
 import {
   dashboardAddress, dashboardPath, indexOfChart, renameDashboard, rowOf, sameRow, saveAs, updateDashboard,
@@ -39,6 +40,8 @@ export class BoardEditor {
     for (const control of [this.toggle, this.add]) control.classList.add("needs-admin");
     this.bar = el("div", { class: "row wrap editor-bar needs-admin", hidden: true },
       button("Variables", () => editVariables(board, (edit) => this.save(edit))),
+      button("Markers", () => editMarkers(board, (edit) => this.save(edit))),
+      button("Share", () => editSharing(board, (edit) => this.save(edit))),
       button("Rename", () => this.rename()),
       button("Delete the dashboard", () => this.confirmDeletion()), this.status);
   }

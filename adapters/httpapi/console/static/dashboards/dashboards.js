@@ -117,8 +117,8 @@ async function list(main, signal) {
         el("button", { type: "button", class: "quiet", onclick: () => importDashboard(reload) }, "Import from Grafana"),
         el("button", { type: "button", class: "quiet", onclick: () => createDashboard() }, "New dashboard"))),
     saved.value?.length >= searchMin ? searchField(main) : "",
-    section("Saved", saved, ["There is none yet. Create or import one, or press “Save this chart” in ",
-      el("a", { href: "#/explore" }, "Explore"), "."]),
+    section("Saved", saved, ["There is none yet. ", el("span", { class: "needs-admin" },
+      "Create or import one, or press “Save this chart” in ", el("a", { href: "#/explore" }, "Explore"), ".")]),
     section("Built in", available, `They appear when their metrics exist: ${needs}.`));
 }
 

@@ -27,7 +27,7 @@ function open(chart) {
     return ["It is on ", el("a", { href: dashboardAddress(saved.name), onclick: close }, saved.name), "."];
   };
   const { close, fail } = dialog({ title: "Save this chart", action: "Save", onSubmit },
-    el("p", {}, "Dashboards are pages of charts. Everyone who may query this cluster can see them."),
+    el("p", {}, "Dashboards are pages of charts. Everyone who may read all series can see them."),
     field("Dashboard", complete(name, async () => ({ start: 0, choices: await choices }))), field("Title", title));
   const preselect = (all) => {
     if (all.length !== 1 || name.value !== "") return;

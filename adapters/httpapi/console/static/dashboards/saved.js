@@ -44,10 +44,10 @@ export async function updateDashboard(name, edit) {
 }
 
 // saveAs stores a dashboard under a name that is not in use.
-export function saveAs(name, { charts = [], variables, omitted, imported, version }) {
+export function saveAs(name, { charts = [], variables, markers, shared_with, omitted, imported, version }) {
   return updateDashboard(name, ({ revision }) => {
     if (revision !== 0) throw new Error("A dashboard with this name exists. Choose another name.");
-    return { charts, variables, omitted, imported, version };
+    return { charts, variables, markers, shared_with, omitted, imported, version };
   });
 }
 

@@ -1,0 +1,65 @@
+package dashboards
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// tokenNameBytesMax is the limit of the token file.
+const tokenNameBytesMax = 64
+
+var errUpgradeNeeded = fault.New(fault.Conflict, "upgrade_needed",
+	"markers and sharing need format level 8, since the previous release would drop them; "+
+		"once all nodes run this version, run raftmetrics upgrade")
+
+// Cluster knows the state of the cluster.
+type Cluster interface {
+	// State returns the newest known state without blocking, or nil if there is none yet.
+	State() *cluster.State
+}
+
+func markersOf(d inbound.Dashboard) string {
+	if d.Markers == nil {
+		return ""
+	}
+	return *d.Markers
+}
+
+// allowsSharing reports whether the format level has markers and sharing.
+func (s *Service) allowsSharing() bool {
+	state := s.cluster.State()
+	return state != nil && state.FormatLevel() >= cluster.Level8
+}
+
+// checkSharing checks the markers and the sharing of a dashboard as it would be stored.
+func (s *Service) checkSharing(d inbound.Dashboard) error {
+	switch {
+	case markersOf(d) == "" && len(d.SharedWith) == 0:
+		return nil
+	case !s.allowsSharing():
+		return errUpgradeNeeded
+	case len(markersOf(d)) > inbound.DashboardMarkersBytesMax:
+		return fault.Field("markers", "is too long",
+			fmt.Sprintf("a series selector of at most %d bytes", inbound.DashboardMarkersBytesMax))
+	}
+	for i, name := range d.SharedWith {
+		if name == "" || len(name) > tokenNameBytesMax || strings.ContainsFunc(name, unicode.IsSpace) {
+			return fault.Field(fmt.Sprintf("shared_with[%d]", i), "is not the name of a token",
+				"the first word of a line in the token file")
+		}
+	}
+	for _, v := range d.Variables {
+		if len(d.SharedWith) > 0 && (v.Kind == inbound.VariableList || v.Kind == inbound.VariableText) {
+			return fault.Field("shared_with",
+				fmt.Sprintf("would show the stored values of the %s variable $%s, which may name other series",
+					v.Kind, v.Name),
+				"a dashboard without list and text variables, or no sharing")
+		}
+	}
+	return nil
+}
