@@ -61,6 +61,16 @@ func writeResult(t *response.Encoder, a *aggregate.Result, o resultOptions) {
 	if a.HeldShare != nil {
 		t.Buf = response.AppendNumber(append(t.Buf, `,"held_share":`...), *a.HeldShare)
 	}
+	if len(a.Warnings) > 0 {
+		t.Buf = append(t.Buf, `,"warnings":[`...)
+		for i, warning := range a.Warnings {
+			if i > 0 {
+				t.Buf = append(t.Buf, ',')
+			}
+			t.Buf = response.AppendText(t.Buf, warning)
+		}
+		t.Buf = append(t.Buf, ']')
+	}
 	t.Buf = append(t.Buf, ',')
 	groups := a.Read()
 	if len(a.Query.GroupBy()) == 0 {
@@ -127,7 +137,7 @@ func writeValues(t *response.Encoder, values []aggregate.Value) {
 			b = append(b, "null"...)
 		case v.Number-v.Number != 0:
 			t.Err = errNotFinite
-		case v.Aggregation == aggregate.Count:
+		case v.Aggregation.IsCount():
 			b = strconv.AppendUint(b, uint64(v.Number), 10)
 		default:
 			b = response.AppendNumber(b, v.Number)

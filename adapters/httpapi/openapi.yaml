@@ -113,7 +113,8 @@ paths:
         - {name: timezone, in: query, schema: {type: string, default: UTC}, example: Europe/Rome, description: "The time zone of day, week, month and year windows, and of times without an offset"}
         - {name: fill, in: query, schema: {type: string, enum: ["null", "0", previous]}, description: "The value of empty windows. Without to, they end with the last sample, or reach now if from is relative"}
         - {name: hold, in: query, schema: {type: string}, description: "How long a value holds, such as 15m or forever. Required for time_avg, integral and duration. With fill=previous it bounds the age of what is repeated, and is required if groups have no sample in the range"}
-        - {name: where, in: query, schema: {type: string}, description: "A filter on sample values, such as value>90"}
+        - {name: where, in: query, explode: true, schema: {type: array, items: {type: string}}, description: "Conditions on the value or on tags, such as value>90 or status=~5.., which must all hold. For share, they select the part"}
+        - {name: of, in: query, schema: {type: string}, description: "For count_distinct, the comma-separated tags whose values are counted"}
         - {name: group_by, in: query, schema: {type: string}, description: Comma-separated list of tags}
         - {name: top, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the highest value of the first aggregation}
         - {name: bottom, in: query, schema: {type: integer, minimum: 1, maximum: 1000000}, description: Return the groups with the lowest value of the first aggregation}
@@ -2404,6 +2405,7 @@ components:
       properties:
         metric: {type: string}
         truncated: {type: boolean, description: Only if limit has omitted groups}
+        warnings: {type: array, items: {type: string}, description: Only if a tag by which the request selects is one that the metric does not have}
         held_share: {type: number, format: double, description: "Only with time_avg, integral or duration: the share of their time that lies after the last samples of series"}
         aggregations: {$ref: "#/components/schemas/Aggregations"}
         window: {type: string}

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/config"
 	"github.com/prometheus/prometheus/discovery"
 
-	"github.com/raftmetrics/raftmetrics/adapters/format/spelling"
+	"github.com/raftmetrics/raftmetrics/domain/spelling"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 )
 

@@ -19,6 +19,9 @@ const (
 	heldBytes   = 8
 	edgeBytes   = 360 // including its series, except for the key
 
+	tallyBytes        = 24
+	talliedGroupBytes = 80 // its entry in the map, except for the key
+
 	timelineBytes = 160
 	timeCellBytes = 96
 	tailBytes     = 32 // also of a Head

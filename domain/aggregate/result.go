@@ -44,6 +44,9 @@ type Result struct {
 	SamplesRead int64 // raw samples read, excluding those in rollups
 	Truncated   bool  // the request's Limit has omitted groups
 	IsEmpty     bool  // no group has a sample or a value in the range
+	HasPassed   bool  // one of those passes the conditions; only with Share can that differ from !IsEmpty
+	// Warnings say what may make the result differ from what was meant.
+	Warnings []string
 	// HeldShare is the share of the Duration of all groups that lies after series' last samples. It is nil unless an
 	// aggregation is time-weighted.
 	HeldShare *float64

@@ -86,6 +86,15 @@ func (w Where) Op() Comparison { return w.op }
 // Value returns the constant.
 func (w Where) Value() float64 { return w.value }
 
+// negated returns the condition that the finite values pass which fail w.
+func (w Where) negated() Where {
+	w.op = [...]Comparison{
+		Greater: LessOrEqual, GreaterOrEqual: Less, Less: GreaterOrEqual, LessOrEqual: Greater,
+		Equal: NotEqual, NotEqual: Equal,
+	}[w.op]
+	return w
+}
+
 // Passes reports whether a sample with this value is kept.
 func (w Where) Passes(value float64) bool {
 	switch w.op {

@@ -26,6 +26,13 @@ const (
 	MatchNotPattern MatcherOp = 4
 )
 
+// Negated returns the comparison that matches exactly the series that op does not.
+func (op MatcherOp) Negated() MatcherOp {
+	return [...]MatcherOp{
+		MatchAnyOf: MatchNoneOf, MatchNoneOf: MatchAnyOf, MatchPattern: MatchNotPattern, MatchNotPattern: MatchPattern,
+	}[op]
+}
+
 const (
 	// MatchersMax bounds the matchers of one selection.
 	MatchersMax = 64

@@ -211,7 +211,7 @@ func TestQuery(t *testing.T) {
 	f.expect("query cpu --agg mode", 2, `agg: is "mode"`, "GET /aggregate?agg=mode&metric=cpu")
 	f.expect("query cpu --since 1h --from 2026-01-02", 2, "--since: is given with --from")
 	f.expect("query cpu --since soon", 2, "--since: is soon; expected a span")
-	f.expect("query cpu --tag host", 2, "key=value")
+	f.expect("query cpu --tag host", 2, "host=web-1")
 	f.expect("query cpu --watch 1ms", 2, "--watch")
 	f.expect("query cpu -o xml", 2, "table, json or csv")
 	f.expect("query", 2, "needs METRIC")
@@ -614,7 +614,8 @@ func TestCompletion(t *testing.T) {
 	f.expect("__complete query cpu --by h", 0, "host\n:4", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --by az,h", 0, "az,host\n:4", "GET /series?list=tag_keys&metric=cpu")
 	f.expect("__complete query cpu --tag h", 0, "host=\n:6", "GET /series?list=tag_keys&metric=cpu")
-	f.expect("__complete query cpu --agg avg,s", 0, "avg,sum\navg,stddev\n:4")
+	f.expect("__complete query cpu --agg avg,s", 0,
+		"avg,sum\navg,stddev\navg,share\navg,share_of_count\navg,share_of_sum\n:4")
 	f.expect("__complete ls --output c", 0, "csv\n:4")
 	f.results["GET /series"] = `{"tag_values":["a\u001b[2J","a\nb","a\tb","a\u202e","a ü"]}`
 	if _, out, _ := f.run("__complete", "query", "cpu", "--tag", "host=a"); out != "host=a ü\n:4\n" {
@@ -663,7 +664,7 @@ func TestMissingNames(t *testing.T) {
 		"query cpu_usage --tag host=wbe-1 -o json": "no series of cpu_usage has the tag host=wbe-1; " +
 			"the nearest is web-1\n",
 		"query cpu_usage --tag hots=a --by zoen -o json": "no series of cpu_usage has the tag zoen; " +
-			"the nearest is zone\nno series of cpu_usage has the tag hots; the nearest is host\n",
+			"the nearest is zone\n", // The server warns of hots.
 		"query cpu_usage --tag host=db --tag zone=q -o json": "no series of cpu_usage has the tag zone=q; " +
 			"the nearest is db\n",
 		"query cpu_usage --tag host=db -o json": "",

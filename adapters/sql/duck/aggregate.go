@@ -9,7 +9,6 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
-	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -131,7 +130,7 @@ func (r *run) aggregateColumns(layout wire.Layout) []column {
 	var window, values []column
 	for i, f := range layout.Aggregations {
 		c := column{name: f.String(), kind: mapping.TypeDouble, measure: i + 1, nanIsNull: true}
-		if f == aggregate.Count {
+		if f.IsCount() {
 			c = column{name: f.String(), kind: mapping.TypeBigInt, measure: i + 1}
 		}
 		values = append(values, c)

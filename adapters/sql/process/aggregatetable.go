@@ -56,6 +56,7 @@ func (c *session) sendAggregateTable(
 			return response, err
 		}
 	}
+	response.Warnings = result.Warnings
 	if result.Truncated {
 		response.Warnings = append(response.Warnings,
 			fmt.Sprintf("aggregate() of %s is truncated by its limit of %d", request.Query.Metric(), request.Limit))
@@ -129,7 +130,7 @@ func (w *windowRows) group(r *aggregate.ResultReader) wire.Series {
 
 func bitsOf(v aggregate.Value) uint64 {
 	switch {
-	case v.Aggregation == aggregate.Count:
+	case v.Aggregation.IsCount():
 		return uint64(v.Number)
 	case v.Null:
 		return math.Float64bits(math.NaN())

@@ -14,6 +14,9 @@ func Nearest(text string, names []string, typosMax int) (near string) {
 	return near
 }
 
+// Suggest is Nearest with the number of edits that a typo in text may take.
+func Suggest(text string, names []string) string { return Nearest(text, names, max(2, len(text)/3)) }
+
 // editDistance counts the insertions, deletions, replacements and swaps of adjacent bytes that turn a into b.
 func editDistance(a, b string) int {
 	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)

@@ -1,0 +1,269 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/raftmetrics/raftmetrics/adapters/format/dialect"
+	"github.com/raftmetrics/raftmetrics/adapters/format/params"
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
+)
+
+// aggregate(selector[range], …) at the time t is the window of GET /aggregate that has the milliseconds (t - range, t],
+// like any range of PromQL. The engine never runs it: each call is computed first, and replaced by its result.
+
+var aggregateParams = []string{"agg", "group_by", "where" + params.Repeatable, "of", "hold"}
+
+func errAggregate(problem string) error {
+	return fault.New(fault.Invalid, "invalid_query", dialect.Aggregate+"(): "+problem)
+}
+
+// checkAggregateCalls rejects the calls that could never be evaluated, so that rule files are rejected too.
+func checkAggregateCalls(expression parser.Expr) (err error) {
+	parser.Inspect(expression, func(n parser.Node, path []parser.Node) error {
+		if call, ok := n.(*parser.Call); ok && call.Func.Name == dialect.Aggregate && err == nil {
+			if _, _, err = aggregateRequest(call); err == nil && slices.ContainsFunc(path, hasOwnSteps) {
+				err = errAggregate("it cannot be used in info(), or in a subquery with @")
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+func hasOwnSteps(n parser.Node) bool {
+	sub, ok := n.(*parser.SubqueryExpr)
+	return operationOf(n) == "info" || ok && (sub.Timestamp != nil || sub.StartOrEnd != 0)
+}
+
+// aggregateRequest returns the request of a call, without range and window.
+func aggregateRequest(call *parser.Call) (req inbound.AggregateRequest, of *parser.MatrixSelector, err error) {
+	of, ok := unwrap(call.Args[0]).(*parser.MatrixSelector)
+	if !ok {
+		return req, nil, errAggregate("it reads stored samples, not a subquery")
+	}
+	selector, _ := of.VectorSelector.(*parser.VectorSelector)
+	if selector.Timestamp != nil || selector.StartOrEnd != 0 || selector.Anchored || selector.Smoothed {
+		return req, nil, errAggregate("its selector can have an offset, but no other modifier")
+	}
+	var names []string
+	var tags []metric.Matcher
+	for _, m := range selector.LabelMatchers {
+		switch {
+		case m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual:
+			names = append(names, m.Value)
+		case m.Name == model.MetricNameLabel, mayBeNameTag(m.Name):
+			return req, nil, errAggregate("it cannot select by " + m.String())
+		default:
+			tags = append(tags, tagMatcher(m))
+		}
+	}
+	if len(names) != 1 {
+		return req, nil, errAggregate("its selector must name one metric")
+	}
+	query := url.Values{}
+	for i, arg := range call.Args[1:] {
+		text, ok := unwrap(arg).(*parser.StringLiteral)
+		if !ok {
+			return req, nil, errAggregate("its aggregation and parameters must be strings")
+		}
+		name, value, _ := strings.Cut(text.Val, "=")
+		if i == 0 {
+			name, value = "agg", text.Val
+		}
+		query.Add(name, value)
+	}
+	req, err = params.AggregateOf(names[0], tags, query.Encode(), aggregateParams...)
+	switch {
+	case err != nil:
+		return req, nil, errAggregate(fault.From(err).WithFieldNames(params.FieldNames).Message())
+	case len(req.Aggregations) > 1:
+		return req, nil, errAggregate("it computes one aggregation")
+	case req.IsTimeWeighted() && req.HoldLimit == 0:
+		return req, nil, errAggregate(`say how long a value holds, as in "hold=15m" or "hold=forever"`)
+	}
+	return req, of, nil
+}
+
+// replaceAggregateCalls computes the calls of a statement at the steps at which the engine will ask for them. It
+// returns their series.
+func (x *execution) replaceAggregateCalls(
+	ctx context.Context, t target, from *queryable, s *parser.EvalStmt,
+) (all promql.Matrix, err error) {
+	parser.Inspect(s.Expr, func(n parser.Node, path []parser.Node) error {
+		call, ok := n.(*parser.Call)
+		if !ok || call.Func.Name != dialect.Aggregate {
+			return nil
+		}
+		steps := t
+		for _, outer := range path {
+			if sub, ok := outer.(*parser.SubqueryExpr); ok && (sub.Step == 0 || sub.Step >= time.Millisecond) {
+				steps = steps.inner(0, sub)
+			}
+		}
+		var matrix promql.Matrix
+		if matrix, err = x.computeAggregate(ctx, steps, from, call); err != nil {
+			return err // which ends the inspection
+		}
+		result := &parser.VectorSelector{Series: make([]storage.Series, len(matrix))}
+		for i, series := range matrix {
+			result.Series[i] = promql.NewStorageSeries(series)
+		}
+		call.Func = parser.Functions["last_over_time"] // of the one millisecond of each step
+		call.Args = parser.Expressions{&parser.MatrixSelector{Range: time.Millisecond, VectorSelector: result}}
+		all = append(all, matrix...)
+		return nil
+	})
+	return all, err
+}
+
+func (x *execution) computeAggregate(
+	ctx context.Context, t target, from *queryable, call *parser.Call,
+) (promql.Matrix, error) {
+	req, of, err := aggregateRequest(call)
+	if err != nil {
+		return nil, err
+	}
+	req.Requirement = from.requirement
+	req.Now = metric.Timestamp(x.engine.options.Now().UnixMicro())
+	req.UnknownTags = aggregate.WarnOfUnknownTags // A rule must not fail until its first error has been recorded.
+	selector, _ := of.VectorSelector.(*parser.VectorSelector)
+	n := aggregateCall{
+		from: from, request: req, width: of.Range.Milliseconds(), offset: selector.OriginalOffset.Milliseconds(),
+		index: map[string]int{},
+	}
+	if n.width <= 0 {
+		return nil, errAggregate("its range must be at least 1ms")
+	}
+	if err := n.compute(ctx, t); err != nil {
+		return nil, err
+	}
+	matrix := slices.DeleteFunc(n.matrix, func(s promql.Series) bool { return len(s.Floats) == 0 })
+	for _, series := range matrix {
+		slices.SortFunc(series.Floats, func(a, b promql.FPoint) int { return cmp.Compare(a.T, b.T) })
+	}
+	return matrix, nil
+}
+
+// aggregateCall computes one call.
+type aggregateCall struct {
+	from          *queryable
+	request       inbound.AggregateRequest
+	width, offset millis
+	matrix        promql.Matrix
+	index         map[string]int // by labels
+}
+
+// compute reads the windows of all steps. If the step divides the range, every few steps have adjacent windows, which
+// one request returns. Otherwise each step needs its own.
+func (n *aggregateCall) compute(ctx context.Context, t target) error {
+	steps, step := t.steps(), t.step.Milliseconds()
+	requests := steps
+	if step > 0 && n.width%step == 0 {
+		requests = min(steps, n.width/step)
+	}
+	for i := range requests {
+		if err := n.read(ctx, t.start.UnixMilli()+i*step, (steps-i+requests-1)/requests); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read adds the values of count adjacent windows, of which the first belongs to the step at first. Even one is read as
+// a window, since a rate without windows is another number.
+func (n *aggregateCall) read(ctx context.Context, first millis, count int64) error {
+	begin := first - n.offset - n.width + 1
+	span := calendar.Between(micros(begin, 0), micros(begin+count*n.width, 0)-1)
+	window, err := calendar.WindowOf(n.width * microsPerMilli)
+	if err == nil {
+		window, err = window.WithOffset(calendar.WindowOffset{Micros: int64(span.From() - window.Start(span.From()))})
+	}
+	if err != nil {
+		return err
+	}
+	req := n.request
+	req.Query = req.Query.Within(span).InWindows(window)
+	var result aggregate.Result
+	if err = aggregate.CheckWindows(window, span.From(), span.To()); err == nil {
+		result, err = n.from.queries.Aggregate(ctx, req)
+	}
+	switch {
+	case codeOf(err) == "metric_not_found":
+		return nil
+	case count > 1 && (errors.Is(err, aggregate.ErrTooManyWindows) || errors.Is(err, aggregate.ErrTooManyCells)):
+		if err := n.read(ctx, first, count/2); err != nil {
+			return err
+		}
+		return n.read(ctx, first+count/2*n.width, count-count/2)
+	case err != nil:
+		return err
+	}
+	defer result.Release()
+	n.request.UnknownTags = aggregate.IgnoreUnknownTags // once is enough
+	n.from.samplesRead += result.SamplesRead
+	for _, warning := range result.Warnings {
+		n.from.warnings.Add(errors.New(warning))
+	}
+	if err := n.from.take(float64(result.CellCount) * pointBytes); err != nil {
+		return err
+	}
+	for r := result.Read(); r.NextGroup(); {
+		series := n.seriesOf(r.Tags)
+		for r.NextWindow() {
+			if v := r.Values[0]; !v.Null {
+				series.Floats = append(series.Floats, promql.FPoint{T: r.End.UnixMilli() - 1 + n.offset, F: v.Number})
+			}
+		}
+	}
+	return nil
+}
+
+func (n *aggregateCall) seriesOf(tags []metric.Tag) *promql.Series {
+	b := labels.NewBuilder(labels.EmptyLabels())
+	for _, t := range asLabels(tags) {
+		b.Set(t.Key, t.Value) // An empty value sets nothing.
+	}
+	set := b.Labels()
+	key := string(set.Bytes(nil))
+	i, known := n.index[key]
+	if !known {
+		i, n.index[key] = len(n.matrix), len(n.matrix)
+		n.matrix = append(n.matrix, promql.Series{Metric: set})
+	}
+	return &n.matrix[i]
+}
+
+// aggregateOperations has the names by which the analyses of an expression know aggregations: those of the functions of
+// PromQL that they are like, or their own.
+var aggregateOperations = map[string]string{
+	"count": "count_over_time", "sum": "sum_over_time", "min": "min_over_time", "max": "max_over_time",
+	"increase": "increase", "rate": "rate", "delta": "delta",
+	"share": "share", "share_of_count": "share", "share_of_sum": "share",
+	"count_distinct": "count_distinct", "integral": "integral", "duration": "integral",
+}
+
+// functionOf returns the name of a call's function, as the analyses know it.
+func functionOf(call *parser.Call) string {
+	if call.Func.Name == dialect.Aggregate {
+		if text, ok := unwrap(call.Args[1]).(*parser.StringLiteral); ok && aggregateOperations[text.Val] != "" {
+			return aggregateOperations[text.Val]
+		}
+	}
+	return call.Func.Name
+}
