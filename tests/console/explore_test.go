@@ -98,8 +98,9 @@ func helpForFunctions(t *testing.T, u *user) {
 	u.module("promql/promql")
 	list, err := browser.Evaluate[string](u.page, "JSON.stringify(Object.keys(promql.functions))")
 	u.must(err)
-	var got, want []string
+	var got []string
 	u.must(json.Unmarshal([]byte(list), &got))
+	want := []string{"aggregate"}
 	for name, f := range parser.Functions {
 		if !f.Experimental {
 			want = append(want, name)

@@ -79,6 +79,14 @@ func quantityOf(function string, kind senders.Kind) (metric string, usual float6
 		return "workers", 3 * float64(total/kind.Interval)
 	case "series_count":
 		return "workers", 3
+	case "count_distinct":
+		return "workers&of=id", 3
+	case "p50", "p90", "p95", "p99": // which a single peak need not move
+		return "level", 3
+	case "time_avg":
+		return "level&hold=5m", 3
+	case "integral":
+		return "level&hold=5m", 3 * total.Seconds()
 	case "increase", "delta":
 		return "work_total", 3 * total.Seconds()
 	case "rate", "series_rate", "series_each_rate":
@@ -187,14 +195,17 @@ func TestRulesTolerateLateSenders(t *testing.T) {
 	f.deliver(u, start)
 	u.visit("#/explore")
 	for _, file := range []string{
-		"query/query", "query/functions", "query/translate", "alerts/chartrule", "alerts/chartcondition",
+		"query/query", "query/functions", "alerts/chartrule", "alerts/chartcondition",
 		"promql/analysis",
 	} {
 		u.module(file)
 	}
-	functions, err := browser.Evaluate[[]string](u.page,
-		"functions.functions.map(([agg]) => agg).filter((agg) => translate.hasTranslation({ agg }))")
+	functions, err := browser.Evaluate[[]string](u.page, "functions.functions.map(([agg]) => agg)")
 	u.must(err)
+	// The hosts have no quantity for these. They get the offset of every rule that is not monotonic.
+	functions = slices.DeleteFunc(functions, func(function string) bool {
+		return strings.HasPrefix(function, "share") || function == "duration"
+	})
 	var rules []*lateRule
 	for _, function := range functions {
 		for _, kind := range kinds {

@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp/kb"
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
@@ -169,16 +172,22 @@ func calendarFunctions(t *testing.T, u *user) {
 	u.see("more than 11,000 windows")
 }
 
-// everyAggregationIsTranslated runs each translation, which must say so if it is none.
+// everyAggregationIsTranslated runs each translation, which must have the values of the form.
 func everyAggregationIsTranslated(t *testing.T, u *user) {
 	t.Helper()
 	for _, name := range aggregate.AggregationNames() {
+		search := threeDays + "metric=heat&hold=1d&part=value>20&of=room&agg=" + name
+		if strings.HasPrefix(name, "share_of_") {
+			search += "&by=room"
+		}
+		form := u.draw(search, "")
 		for _, mode := range []string{"promql", "sql"} {
-			chart := u.draw(threeDays+"metric=heat&hold=1d&agg="+name, mode)
-			isWeighted := name == "time_avg" || name == "integral" || name == "duration"
-			admits := strings.Contains(strings.Join(chart.Warnings, " "), "has no equivalent of "+name)
-			if len(chart.Values) == 0 || admits != (isWeighted && mode == "promql") {
-				t.Errorf("%s in %s has the values %v and the warnings %q", name, mode, chart.Values, chart.Warnings)
+			chart := u.draw(search, mode)
+			isEqual := cmp.Equal(slices.Sorted(slices.Values(chart.Values)), slices.Sorted(slices.Values(form.Values)),
+				cmpopts.EquateApprox(1e-12, 0))
+			if len(chart.Values) == 0 || !isEqual || len(chart.Warnings) > len(form.Warnings) {
+				t.Errorf("%s in %s has the values %v and the warnings %q, want %v",
+					name, mode, chart.Values, chart.Warnings, form.Values)
 			}
 		}
 	}
@@ -201,7 +210,7 @@ func timeWeighted(u *user, p *node.Process) {
 	u.see("1,764,000")
 	u.wantText(warningsText, "")
 	u.await("document.querySelector('.hold-question') === null")
-	u.wantText("document.body.innerText.includes('Alert on this')", "false")
+	u.wantText("document.body.innerText.includes('Alert on this')", "true")
 	u.write("[name=hold]", "15m")
 	u.press(kb.Enter)
 	u.see("9,000")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/condition"
 	"github.com/raftmetrics/raftmetrics/adapters/format/timezone"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
@@ -18,8 +19,10 @@ import (
 
 // The parameters that the console knows: of each query, and those that only the first has for the whole chart.
 var (
-	queryNames = strings.Fields("mode metric agg by hold events promql sql unit legend reduce mappings step scrape " +
-		"mirror unstacked listed decimals levels ref filter")
+	queryNames = strings.Fields(
+		"mode metric agg by hold part of events promql sql unit legend reduce mappings step scrape " +
+			"mirror unstacked listed decimals levels ref filter",
+	)
 	chartNames = strings.Fields("span from to window refresh top axis zone view min max style stack thresholds text " +
 		"empty caption shares merge bar columns figures own_range compare also title")
 )
@@ -49,7 +52,8 @@ var (
 var checks = map[string]check{
 	"mode":       matching(`form|promql|sql`, "one of form, promql, sql"),
 	"agg":        {isFunction, "a function of the form, such as sum, p95 or series_each"},
-	filter:       matching(`\s*[^=!~\s][^=!~]*(=|!=).*\s*`, "host=web-1, host!=web-1 or host=~web-.*"),
+	filter:       {isCondition, condition.Forms},
+	"part":       {isCondition, condition.Forms},
 	"reduce":     matching(`(last|first)(_number)?|mean|min|max`, "a calculation such as last, mean, min or max"),
 	"span":       matching(duration+`|all`, "a duration such as 6h or 30d, or all; for a month, from=-1mo"),
 	"from":       timeCheck,
@@ -113,4 +117,9 @@ func checkPart(parameters url.Values, known []string) (messages []string) {
 		}
 	}
 	return messages
+}
+
+func isCondition(text string) bool {
+	_, err := condition.Parse(filter, text)
+	return err == nil
 }

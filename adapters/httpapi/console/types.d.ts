@@ -8,6 +8,10 @@ interface Query {
   by: string;
   /** For a time-weighted function, as in /aggregate. */
   hold: string;
+  /** For share: the condition of the samples whose share it is. */
+  part: string;
+  /** For count_distinct: the tags whose values are counted. */
+  of: string;
   /** "avg" if series_each and series_avg average events. Without it they take the last, as for a gauge. */
   events: string;
   filters: string[];
@@ -87,6 +91,8 @@ interface Spacing {
   events: boolean;
   /** There are several series and none has a second sample, as with a tag for each event. */
   single?: boolean;
+  /** The form may select delta series. Measured only for min and max. */
+  deltas?: boolean;
   /** The samples are native histograms. */
   histogram?: boolean;
   /** Why the other fields are unknown or out of date. */
@@ -115,6 +121,10 @@ interface InstantRow {
   /** What a mapping shows instead of the value. */
   text?: string;
   level?: string;
+  /** The index of its query. */
+  query?: number;
+  /** The sum of the series of that query which have no row; NaN if that is unknown, or if they do not add up. */
+  unlisted?: number;
   /** The time of the value, if its series has ended. */
   asOf?: number;
   /** The value of the period that a stat is compared with, or null. */

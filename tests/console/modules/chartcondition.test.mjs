@@ -14,6 +14,8 @@ test("a condition is read as it was written, also after its group's interval has
     const chart = { kind, unit: any("number", "ratio", "si:W", "suffix:req/s, °C"), step: any(1000, 15000) };
     let expr = any("x", "(a and b)", "max_over_time((x)[2m:15s])", "x # > 1\n",
       'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))",
+      'aggregate(x{a="]) > 1"}[5m], "p99.9", "group_by=a")', 'aggregate(x[1m], "share", "where=a=~\\"b")',
+      'aggregate(x[1h], "count_distinct", "group_by=a,b", "of=c")',
       `sum by (a) ((count_over_time(x[5m])${join}))`);
     if (kind === "samples") {
       expr = any("x", "max", "job:x:max", 'x{a="}[2m]) or \\" > 1"}', "x {a='\"}'}", '{__name__="a.b"}',

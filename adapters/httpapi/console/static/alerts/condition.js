@@ -11,7 +11,7 @@ import { skeleton } from "../promql/lexer.js";
 import { promptFor, scaleOf } from "../promql/percentage.js";
 import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
 import { el, field, options } from "../widgets/dom.js";
-import { eventTotal, writeCondition } from "./chartcondition.js";
+import { isEventTotal, writeCondition } from "./chartcondition.js";
 import { latenessWarning, offsetOf } from "./lateness.js";
 import { operators, summaryOf, updateSummary } from "./rulesummary.js";
 
@@ -184,7 +184,7 @@ export class Condition {
    */
   adviceOn(expr, { filters }) {
     if (this.chart === undefined || filters) return "Without a threshold, each series fires whenever it has a value.";
-    if (this.chart.kind === "totals" && !(this.chartOf(expr) && eventTotal.test(splitJoins(expr).plain))) {
+    if (this.chart.kind === "totals" && !(this.chartOf(expr) && isEventTotal(splitJoins(expr).plain))) {
       return "Unlike the chart's expression, this one does not become 0 when the events stop.";
     }
     if (this.chart.samples !== undefined) {

@@ -105,7 +105,8 @@ export function unitOfName(name) {
 export function unitOf(query, analysis) {
   if (writerOf(query.unit) !== undefined) return query.unit;
   if (query.mode !== "form") return unitOfExpression(analysis);
-  if (query.agg.endsWith("count")) return "number";
+  if (query.agg.startsWith("share")) return "ratio";
+  if (query.agg.includes("count")) return "number";
   if (query.agg === "duration") return "seconds";
   const unit = unitOfName(query.agg.startsWith("series_p") ? query.metric.replace(/_bucket$/, "") : query.metric);
   if (query.agg.endsWith("rate")) return perSecond(unit);

@@ -69,8 +69,7 @@ function outermost(tiles, count) {
  */
 function withBars(rows, chart) {
   const scales = new Map([...new Set(rows.map(({ unit }) => unit))].map((unit) => {
-    const values = rows.filter((row) => row.unit === unit).map(numberOf).filter(Number.isFinite);
-    return [unit, scaleOf(values, unit, chart)];
+    return [unit, scaleOf(rows.filter((row) => row.unit === unit), unit, chart)];
   }));
   return rows.map((row) => {
     const { low = NaN, high = NaN, total = NaN } = scales.get(row.unit) ?? {};
@@ -83,16 +82,16 @@ function withBars(rows, chart) {
 /**
  * scaleOf returns the ends of the bars, and the total that shares refer to. Each is NaN if there is none: a lone value
  * would always fill its bar.
- * @param {number[]} values
+ * @param {InstantRow[]} rows
  * @param {string} unit
  * @param {Query} chart
  */
-function scaleOf(values, unit, { bar, min, max, shares }) {
+function scaleOf(rows, unit, { bar, min, max, shares }) {
+  const values = rows.map(numberOf).filter(Number.isFinite);
+  const unlisted = [...new Map(rows.map((row) => [row.query, row.unlisted ?? 0])).values()];
+  const total = [...values, ...unlisted].reduce((a, b) => a + b, 0);
   const least = values.reduce((a, b) => Math.min(a, b), 0);
   const greatest = values.length > 1 ? values.reduce((a, b) => Math.max(a, b)) : NaN;
-  if (bar === "ranking" && shares === "1" && least === 0) {
-    const total = values.reduce((a, b) => a + b, 0);
-    return { low: 0, high: total, total };
-  }
+  if (bar === "ranking" && shares === "1" && least === 0 && total >= 0) return { low: 0, high: total, total };
   return { low: min === "" ? least : Number(min), high: max === "" ? wholeOf(unit) ?? greatest : Number(max) };
 }

@@ -25,7 +25,7 @@ const wholeVariable = /^(["'`])\$(?:\w+|\{\w+(?::(?:regex|pipe))?\})\1$/;
 export function detachChart(chart, chosen) {
   return fillChart(together(queries(chart).map((/** @type {Query} */ query) => {
     const promql = resolveAll(query.promql, chosen);
-    const names = [...new Set(namesIn([promql, ...query.filters].join("\n")))];
+    const names = [...new Set(namesIn([promql, ...query.filters, query.part].join("\n")))];
     const listed = names.filter((name) => chosen.get(name)?.allOf).map((name) => `$${name}`);
     return { ...query, promql, listed: listed.join(", ") || query.listed };
   })), chosen);

@@ -4,7 +4,7 @@
 import { canCompare, comparisons } from "../query/comparison.js";
 import { hasDates } from "../query/fit.js";
 import { isAggregate } from "../query/functions.js";
-import { lookAfterEdit, lookOf, looks, statLookOf, statLooks, tops } from "../query/look.js";
+import { lookAfterEdit, lookOf, looks, statLookOf, statLooks, statLooksFor, tops } from "../query/look.js";
 import { another, calendar, hasInput, hasRange, moves, read, spans, together, windows } from "../query/query.js";
 import { calendarNameOf, calendarRanges } from "../query/range.js";
 import { el, field, options } from "../widgets/dom.js";
@@ -77,6 +77,8 @@ export function editPanel(saved, board, onSave) {
     series.hidden = chart.view !== "" && !drafts.some(isAggregate);
     comparison.hidden = !canCompare(chart);
     for (const [view, control] of viewFields) control.hidden = view !== chart.view;
+    const offered = statLooksFor(drafts.filter(hasInput));
+    for (const look of element.querySelector("[name=statLook]").options) look.hidden = !offered.includes(look.value);
     list.root.classList.toggle("of-values", chart.view !== "");
     preview.show(edited);
     const { panel } = preview; // whose query has the values of the variables

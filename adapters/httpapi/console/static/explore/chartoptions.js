@@ -4,7 +4,7 @@
 import { localZone, preferZone, useZone, zoneName, zones } from "../base/zone.js";
 import { isAggregate } from "../query/functions.js";
 import { languageOf } from "../query/languages.js";
-import { decimalsChoices, statLookOf, statLooks, tops } from "../query/look.js";
+import { decimalsChoices, statLookOf, statLooks, statLooksFor, tops } from "../query/look.js";
 import { queries, together } from "../query/query.js";
 import { parseThresholds } from "../query/thresholds.js";
 import { complete } from "../widgets/complete.js";
@@ -83,7 +83,9 @@ function decimalsSelect(chart, go) {
  */
 function statLookSelect(chart, go) {
   const onchange = (/** @type {Change} */ { target }) => go({ ...chart, ...statLooks[target.value] });
-  return el("select", { name: "statLook", onchange }, options(Object.keys(statLooks), statLookOf(chart)));
+  const offered = statLooksFor(queries(chart));
+  const chosen = offered.includes(statLookOf(chart)) ? statLookOf(chart) : "ranking";
+  return el("select", { name: "statLook", onchange }, options(offered, chosen));
 }
 
 /**

@@ -3,6 +3,7 @@
 import { now, request, url } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { metricsIn, overAllData, wholeRange } from "../query/fit.js";
+import { isAcrossSeries } from "../query/functions.js";
 import { address, hasInput, queries, range } from "../query/query.js";
 import { filterParameters } from "../query/request.js";
 import { expand } from "../query/sources/promql.js";
@@ -21,7 +22,8 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     const problem = (...content) => el("p", { class: "problem" }, prefix, ...content);
     const found = chart.view !== "" ? series :
       series.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null));
-    const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1);
+    const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1) ||
+      (isAcrossSeries(query) && query.filters.length > 0); // with a mistyped tag, != selects all series
     if (failure !== undefined && isOutage(failure)) return problem("Not loaded. ", reasonOf(failure));
     if (query.mode === "sql") return failure !== undefined && problem(failure.message); // a table may be no metric
     if (failure === undefined ? isSuspect : failure.status === 404) {

@@ -41,6 +41,8 @@ export const functions = {
   last_over_time: [range, "newest sample"],
   present_over_time: [range, "1 where there is any sample"],
   absent_over_time: [range, "1 where there is no sample"],
+  // Of the samples of several series.
+  aggregate: ['v[5m], "p95", "group_by=label"', "any aggregation of the form; Prometheus does not have it"],
   // Of histograms.
   histogram_quantile: ["0.95, sum by (le) (rate(v_bucket[5m]))", "quantile of what a histogram has counted"],
   histogram_avg: ["v", "mean of native histograms"],

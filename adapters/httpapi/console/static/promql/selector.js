@@ -1,14 +1,7 @@
 // Series selectors: those that the form's filters make, and those in a PromQL expression or an SQL statement.
 
+import { filtersOf } from "./filter.js";
 import { significant, tokenize } from "./lexer.js";
-
-// parseFilter reads host=web-1, host!=web-1 or host=~web-.*: a label, how it is compared, and the value.
-export function parseFilter(text) {
-  const match = /^([^=!~]+)(=~|!=|=)(.*)$/.exec(text.trim());
-  if (match === null) return null;
-  const [, key, comparison, value] = match;
-  return { key: key.trim(), comparison, value: value.trim() };
-}
 
 // groupLabels returns the labels that the form groups by.
 export const groupLabels = ({ by }) => by.split(",").map((key) => key.trim()).filter(Boolean);
@@ -23,15 +16,16 @@ export const anyOf = (values) => [...new Set(values)].map((v) => v.replace(/[\\^
 
 const keywords = /^(inf|nan|atan2|bool|on|ignoring|group_left|group_right)$/i; // which PromQL rejects as metric names
 
-// conditionsOf parses the form's filters into conditions that must all hold. As in the native API, host=a together with
-// host=b selects both hosts.
+// conditionsOf parses the form's filters on tags into conditions that must all hold. As in the native API, host=a
+// together with host=b selects both hosts.
 export function conditionsOf(filters) {
-  const alternatives = Map.groupBy(filters.map(parseFilter), (f) => (f.comparison === "=" && f.value ? f.key : f));
+  const ofTags = filtersOf({ filters }).filter(({ ofValue }) => !ofValue);
+  const alternatives = Map.groupBy(ofTags, (f) => (f.comparison === "=" && f.value ? f.key : f));
   return [...alternatives.values()].map((all) =>
     (all.length === 1 ? all[0] : { key: all[0].key, comparison: "=~", value: anyOf(all.map(({ value }) => value)) }));
 }
 
-// selectorOf returns the selector of the form's metric and filters.
+// selectorOf returns the selector of the form's metric and its filters on tags.
 export function selectorOf({ metric, filters }) {
   const matchers = conditionsOf(filters).map(matcher);
   const plain = /^[a-zA-Z_:][\w:]*$/.test(metric) && !keywords.test(metric);

@@ -50,5 +50,22 @@ export const isTotal = (query) =>
 // isTimeWeighted reports whether the form's function counts each value for as long as it holds.
 export const isTimeWeighted = (query) => ["time_avg", "integral", "duration"].includes(functionOf(query));
 
+// isShare reports whether the form's function returns a fraction, from 0 to 1.
+export const isShare = (query) => functionOf(query).startsWith("share");
+
+// countsInWindow reports whether a query counts the series that have a sample in each window. Irregular samples do not
+// show for how long a series lasts.
+export function countsInWindow(query) {
+  if (functionOf(query) !== "series_count") return false;
+  const { interval, regular, single, events } = query.spacing;
+  return events || (!regular && (interval > 0 || Boolean(single)));
+}
+
+// The functions whose groups are parts of a whole, besides totals. Averages, quantiles and distinct counts are not.
+const additive = ["rate", "series_each", "series_each_rate", "series_sum", "series_rate", "series_count"];
+
+// isAdditive reports whether the series of a query add up. It takes the word of an author of PromQL or SQL.
+export const isAdditive = (query) => query.mode !== "form" || isTotal(query) || additive.includes(query.agg);
+
 // takesSamples reports whether a query has only the samples in each window. Others also cover the time between them.
 export const takesSamples = (query) => isAggregate(query) && query.agg !== "rate" && !isTimeWeighted(query);

@@ -3,7 +3,7 @@
 
 import { metricNames, oneLine } from "../promql/lexer.js";
 import { selectorOf, selectorsIn, selectorsInSQL } from "../promql/selector.js";
-import { isAcrossSeries, isAggregate, labelOf } from "./functions.js";
+import { countsInWindow, isAcrossSeries, isAggregate, labelOf } from "./functions.js";
 
 /**
  * @typedef {object} Language
@@ -31,7 +31,11 @@ const form = {
   label: "Form",
   input: "metric",
   usualLines: 20,
-  name: ({ agg, metric }) => (agg === "series_each" ? metric : `${labelOf(agg)} of ${metric}`),
+  name({ agg, metric, part, of }) {
+    if (agg === "share" && part !== "") return `share of ${metric} with ${part}`;
+    if (agg === "count_distinct" && of !== "") return `count_distinct of ${of} in ${metric}`;
+    return agg === "series_each" ? metric : `${labelOf(agg)} of ${metric}`;
+  },
   title: (query) => form.name(query) + (query.by === "" ? "" : ` by ${query.by}`),
   metrics: ({ metric }) => (metric === "" ? [] : [metric]),
   namesAllMetrics: () => true,
@@ -96,4 +100,4 @@ export const followsWindows = (query) => languageOf(query).followsWindows(query)
  * coversRange reports whether the table of a query covers the whole time range, and not only its end.
  * @param {Query} query
  */
-export const coversRange = (query) => followsWindows(query) && !isAcrossSeries(query);
+export const coversRange = (query) => followsWindows(query) && (!isAcrossSeries(query) || countsInWindow(query));

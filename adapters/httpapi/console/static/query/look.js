@@ -1,7 +1,7 @@
 // @ts-check
 // How a chart is drawn: as lines or bars, stacked or not, and with which axis and thresholds.
 
-import { isTotal } from "./functions.js";
+import { isAdditive, isTotal } from "./functions.js";
 import { boundariesOf, parseThresholds } from "./thresholds.js";
 
 /** @type {Record<string, { style: string, stack: string }>} the parameters of a chart, by the label of their choice */
@@ -34,6 +34,13 @@ export const statLooks = {
   ranking: { bar: "ranking", shares: "" },
   shares: { bar: "ranking", shares: "1" },
 };
+
+/**
+ * statLooksFor returns the keys of statLooks that suit the queries of a stat.
+ * @param {Query[]} queries
+ */
+export const statLooksFor = (queries) =>
+  Object.keys(statLooks).filter((look) => look !== "shares" || queries.every(isAdditive));
 
 /**
  * statLookOf returns a key of statLooks.

@@ -1,22 +1,19 @@
 // @ts-check
-// The band that completes a stack whose smaller series are omitted.
+// The series that a limit omits: the band that completes a stack, and the rest of the total of a ranking.
 
-import { isTotal } from "./functions.js";
+import { isAdditive, isAggregate } from "./functions.js";
 import { isStacked } from "./look.js";
 import { sourceOf } from "./sources/source.js";
 
 /** @typedef {import("./sources/source.js").Series} Series */
 
-/** The functions of the form whose groups are parts of a whole, besides totals. Averages and quantiles are not. */
-const additive = ["rate", "series_each", "series_each_rate", "series_sum", "series_rate", "series_count"];
-
 /**
- * addsUp takes the word of an author who stacks the results of PromQL or SQL.
+ * addsUp reports whether a query is a stack of the parts of a whole.
  * @param {Query} query
  */
 export function addsUp(query) {
   const isStack = query.view === "" && isStacked(query) && query.unstacked !== "1";
-  return isStack && (query.mode !== "form" || isTotal(query) || additive.includes(query.agg));
+  return isStack && isAdditive(query);
 }
 
 /**
@@ -27,6 +24,28 @@ export function addsUp(query) {
  * @param {AbortSignal} signal
  */
 export async function fetchWhole(sent, query, signal) {
+  return sourceOf(query).series(await fetchSum(sent, query, signal), query);
+}
+
+/**
+ * fetchUnlisted returns the sum of the series that a stat lacks, or NaN if that is unknown.
+ * @param {import("./sources/source.js").Request[]} sent
+ * @param {import("./sources/source.js").Instant[]} shown
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ */
+export async function fetchUnlisted(sent, shown, query, signal) {
+  if (!isAggregate(query)) return NaN;
+  const sumOf = (/** @type {typeof shown} */ all) => all.reduce((sum, one) => sum + Number(one.samples[0].value), 0);
+  return sumOf(sourceOf(query).values(await fetchSum(sent, query, signal), query)) - sumOf(shown);
+}
+
+/**
+ * @param {import("./sources/source.js").Request[]} sent
+ * @param {Query} query
+ * @param {AbortSignal} signal
+ */
+async function fetchSum(sent, query, signal) {
   const source = sourceOf(query);
   const requests = sent.map((request) => {
     const [path, search] = request.path.split("?");
@@ -35,7 +54,7 @@ export async function fetchWhole(sent, query, signal) {
     return { ...request, path: `${path}?${parameters}` };
   });
   const { response } = await source.fetch(requests, query, signal);
-  return source.series(response, query);
+  return response;
 }
 
 /**

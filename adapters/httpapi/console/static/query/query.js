@@ -4,7 +4,7 @@ import { url } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
 import { milliseconds, units } from "../base/format.js";
 import { preferredZone, zoneName } from "../base/zone.js";
-import { parseFilter } from "../promql/selector.js";
+import { parseFilter } from "../promql/filter.js";
 import { comparisonOf } from "./comparison.js";
 import { functionFor, groupedFunctions } from "./functions.js";
 import { hasWindows, languageOf, languages } from "./languages.js";
@@ -16,7 +16,7 @@ import { widthOf } from "./windows.js";
 export { functionFor, functions, newFunction } from "./functions.js";
 export { fixed, iso, moves, range, spans } from "./range.js";
 export { linesMax } from "./request.js";
-export { parseFilter } from "../promql/selector.js";
+export { parseFilter } from "../promql/filter.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
@@ -31,7 +31,8 @@ const version2 = {
 // A chart shows one or more queries over the same time range. The fields of the first are merged into the chart's, and
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
 const queryDefaults = {
-  mode: "form", metric: "", agg: "avg", by: "", hold: "", events: "", promql: "", sql: "", unit: "", legend: "",
+  mode: "form", metric: "", agg: "avg", by: "", hold: "", part: "", of: "", events: "", promql: "", sql: "",
+  unit: "", legend: "",
   reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", listed: "", // of imported panels
   ...version2.query,
 };

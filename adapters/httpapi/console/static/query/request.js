@@ -1,7 +1,8 @@
 // What the requests of all sources share: their limits, times and filters.
 
 import { partialWindows } from "../base/calendar.js";
-import { parseFilter } from "../promql/selector.js";
+import { filtersOf } from "../promql/filter.js";
+import { isTimeWeighted } from "./functions.js";
 import { coversRange, hasWindows, languageOf } from "./languages.js";
 import { elapsedEnd, iso, range } from "./range.js";
 import { windowOf } from "./windows.js";
@@ -28,10 +29,37 @@ export const endOf = (query) => (coversRange(query) ? range(query).to : elapsedE
 const emptyPattern = "^$"; // since url omits empty values
 const prefixes = { "=": "tag.", "!=": "not.", "=~": "match." };
 
-// filterParameters returns the form's filters as parameters of the native API.
+// splitFilters separates the form's filters that the native API can select by from those that only its parameter where
+// takes: comparisons of the value, !~, and a second pattern for a tag.
+export function splitFilters(query) {
+  const all = filtersOf(query);
+  const selects = (filter) => {
+    const { key, comparison, value, ofValue } = filter;
+    if (comparison === "=~") return filter === all.find((other) => other.key === key && other.comparison === "=~");
+    return !ofValue && (comparison !== "!~" || value === "");
+  };
+  return { selecting: all.filter(selects), others: all.filter((filter) => !selects(filter)) };
+}
+
+export const filterText = ({ key, comparison, value }) => key + comparison + value;
+
+// filterParameters returns the selecting filters as parameters of the native API.
 export function filterParameters(query) {
-  return query.filters.map(parseFilter).map(({ key, comparison, value }) => {
+  return splitFilters(query).selecting.map(({ key, comparison, value }) => {
     if (value !== "" || comparison === "=~") return [prefixes[comparison] + key, value || emptyPattern];
     return [`match.${key}`, comparison === "=" ? emptyPattern : ".+"]; // without the label, and with it
   });
+}
+
+// functionParameters returns the parameters of /aggregate for the fields that only the form's function has.
+export function functionParameters(query) {
+  const { agg, hold, part, of } = query;
+  if (isTimeWeighted({ mode: "form", agg })) return [["hold", hold]];
+  return { share: [["where", part]], count_distinct: [["of", of]] }[agg] ?? [];
+}
+
+// aggregateParameters returns the parameters of /aggregate for the form's filters, and those of its function.
+export function aggregateParameters(query) {
+  const where = splitFilters(query).others.map((filter) => ["where", filterText(filter)]);
+  return [...functionParameters(query), ...filterParameters(query), ...where];
 }

@@ -7,15 +7,17 @@ import { columnOfLabel, parseColumns } from "./columns.js";
 import { fitToDates } from "./dates.js";
 import { withEarlier } from "./earlier.js";
 import { keepsBothEnds, outermost } from "./extremes.js";
+import { isAdditive } from "./functions.js";
 import { fetchHostNames } from "./hostnames.js";
 import { hasWindows } from "./languages.js";
 import { align, greatest } from "./lines.js";
-import { decimalsOf, hasBars, isStacked } from "./look.js";
+import { decimalsOf, hasBars, isStacked, statLookOf } from "./look.js";
 import { mapperOf } from "./mappings.js";
 import { merged } from "./merge.js";
 import { briefNames, distinct, named } from "./naming.js";
 import { isTruncation, omissionOf } from "./omitted.js";
-import { addsUp, fetchWhole, othersOf } from "./others.js";
+import { addsUp, fetchUnlisted, fetchWhole, othersOf } from "./others.js";
+import { problemOf } from "./problem.js";
 import { hasInput, linesMax, queries, range, shortly, widthOf, windowOf } from "./query.js";
 import { analyzeQuery } from "./queryanalysis.js";
 import { resolved } from "./range.js";
@@ -82,8 +84,9 @@ export async function runInstant(chart, signal) {
   const ends = range(chart);
   const results = await runAll(all, ends, instantOf, signal);
   const rows = results.flatMap(({ series }, i) => series.flatMap(({ labels, metric, name, samples, unit, decimals }) => {
+    const { unlisted } = results[i];
     const withName = metric === undefined ? labels : { __name__: metric, ...labels };
-    return samples.map((sample) => ({ labels: withName, name, ...sample, unit, decimals, query: i }));
+    return samples.map((sample) => ({ labels: withName, name, ...sample, unit, decimals, query: i, unlisted }));
   }));
   const thresholds = parseThresholds(chart.thresholds);
   for (const row of rows.filter(({ unit }) => unit === results[0].unit)) row.level ??= levelOf(row.value, thresholds);
@@ -104,13 +107,14 @@ function runAll(all, ends, convert, signal) {
 
 // run sends the requests of a prepared query. It returns them, the response or failure, the series that convert finds
 // in it, their unit, the warnings, whether series are missing (incomplete), whether one more adds those up
-// (hasOthers), and whether the query orders them.
+// (hasOthers), the sum of the missing ones for the shares of a ranking (unlisted), and whether the query orders them.
 async function run(query, convert, signal) {
   const source = sourceOf(query);
   const { analysis, unanalyzed, spacing: { failure: unmeasured } } = query;
   const sent = source.requests(query, analysis);
   const unit = unitOf(query, analysis);
   try {
+    if (problemOf(query) !== "") throw new Error(problemOf(query));
     const [{ response, further = [] }, caveats, hostNames] = await Promise.all([
       source.fetch(sent, query, signal),
       source.caveats(query, signal).catch(({ message }) => [`This function may not suit the samples: ${message}`]),
@@ -129,6 +133,10 @@ async function run(query, convert, signal) {
       whole = total === received ? all : await fetchWhole(sent, query, signal).catch(() => []);
     }
     const hasOthers = whole.length > 0;
+    let unlisted = isAdditive(query) ? 0 : NaN;
+    if (incomplete && isAdditive(query) && query.view === "stat" && statLookOf(query) === "shares") {
+      unlisted = await fetchUnlisted(sent, series, query, signal).catch(() => NaN);
+    }
     const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
@@ -139,7 +147,7 @@ async function run(query, convert, signal) {
     ].filter(Boolean);
     if (hasOthers) series.push(othersOf(whole, series));
     const ordered = source.isOrdered(analysis);
-    const result = { requests: sent, response, series, unit, warnings, incomplete, hasOthers, ordered };
+    const result = { requests: sent, response, series, unit, warnings, incomplete, hasOthers, unlisted, ordered };
     const read = (earlier) => readAll({ ...earlier, legend, hostNames }, convert, signal);
     return await withEarlier(result, query, { read, signal });
   } catch (failure) {

@@ -3,10 +3,11 @@
 
 import { now, request, url } from "../base/api.js";
 import { units } from "../base/format.js";
-import { anyOf, matcher, narrowed } from "../promql/selector.js";
+import { anyOf, matcher, narrowed, selectorOf } from "../promql/selector.js";
 import { areCoarseEvents, areEvents, coarseInterval } from "./events.js";
 import { languageOf } from "./languages.js";
 import { iso, moves, range } from "./range.js";
+import { filterParameters } from "./request.js";
 
 const selectorsMax = 4; // of one query
 const seriesListed = 200;
@@ -49,23 +50,44 @@ export async function measureSpacing(query) {
 
 // withSpacing returns a query with its spacing, from which its automatic window and its PromQL follow.
 export async function withSpacing(query) {
-  const [spacing, formSpacing] = await Promise.all([query, asForm(query)].map(measureSpacing));
-  return { ...query, spacing, formSpacing };
+  const [spacing, ofForm, deltas] = await Promise.all([
+    measureSpacing(query), measureSpacing(asForm(query)), readsExtremes(query) && mayHaveDeltas(query),
+  ]);
+  return { ...query, spacing: { ...spacing, deltas }, formSpacing: { ...ofForm, deltas } };
+}
+
+// readsExtremes reports whether the translation of the form depends on whether its samples are deltas.
+export const readsExtremes = ({ metric, agg }) => metric !== "" && ["min", "max"].includes(agg);
+
+// mayHaveDeltas is also true if that is unknown, since the translation for deltas is right for any samples.
+async function mayHaveDeltas(query) {
+  const entry = cached(`deltas ${selectorOf(query)}`, async () => ({ deltas: await hasDeltas(query) }));
+  await entry.done;
+  return entry.spacing.deltas ?? true;
+}
+
+// hasDeltas reports whether the form selects a delta series.
+export async function hasDeltas(form, signal) {
+  const parameters = [["metric", form.metric], ...filterParameters(form), ["tag.__temporality__", "delta"]];
+  const path = url("/series", [...parameters, ["limit", 1]]);
+  const { series = [] } = await request(path, { signal, deadline, also: 404 });
+  return series.length > 0;
 }
 
 // asForm returns the query that the fields of the form hold, which remain while another language is chosen.
 export const asForm = (query) => ({ ...query, mode: "form", spacing: query.formSpacing });
 
-function entryOf(selector, query) {
-  const key = keyOf(selector, query);
+const entryOf = (selector, query) => cached(keyOf(selector, query), () => measure(selector, range(query)));
+
+function cached(key, find) {
   const old = cache.get(key);
   if (old?.expires > performance.now()) return old;
   if (cache.size >= cachedMax) cache.delete(cache.keys().next().value);
   const entry = { spacing: old?.spacing ?? unknown, expires: Infinity };
-  entry.done = measure(selector, range(query))
+  entry.done = find()
     .then((spacing) => { entry.spacing = spacing; }, (failure) => { entry.failure = failure; })
     .then(() => {
-      const found = entry.failure === undefined && entry.spacing.interval > 0;
+      const found = entry.failure === undefined && (entry.spacing.interval > 0 || "deltas" in entry.spacing);
       entry.expires = performance.now() + (found ? maxAge.found : maxAge.missing);
       if (entry.failure?.status === 401) entry.expires = 0; // the next attempt may have another token
     });

@@ -4,7 +4,7 @@
 
 import { milliseconds } from "../base/format.js";
 import { isZone } from "../base/zone.js";
-import { parseFilter } from "../promql/selector.js";
+import { filterForms, parseFilter } from "../promql/filter.js";
 import { comparisons } from "./comparison.js";
 import { languages } from "./languages.js";
 import { chartNames, queryNames } from "./query.js";
@@ -25,12 +25,15 @@ const time = {
   expected: "a time such as 2026-12-22, -3d, today or now-1M/M",
 };
 /** @type {Check} */
+const condition = { isValid: (text) => parseFilter(text) !== null, expected: filterForms };
+/** @type {Check} */
 const thresholds = { isValid: areThresholds, expected: "levels such as ok,80:warning,90:critical" };
 
 /** @type {Map<string, Check>} */
 const checks = new Map(Object.entries({
   mode: oneOf(Object.keys(languages)),
-  filter: { isValid: (text) => parseFilter(text) !== null, expected: "host=web-1, host!=web-1 or host=~web-.*" },
+  filter: condition,
+  part: condition,
   reduce: { isValid: isReducer, expected: "a calculation such as last, mean, min or max" },
   span: {
     isValid: (text) => text === "all" || milliseconds(text) > 0,

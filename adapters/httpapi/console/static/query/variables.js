@@ -133,10 +133,10 @@ export function fillFilter(text, chosen) {
   const exact = key + comparison + join(all, ([only]) => only);
   // parseFilter trims a value, stops at a line break, and reads a leading ~ as a part of the operator.
   const survives = parseFilter(exact)?.value === exact.slice(key.length + comparison.length);
-  if (comparison !== "=~" && allSingle(all) && survives) return exact;
+  if (!comparison.endsWith("~") && allSingle(all) && survives) return exact;
   if (comparison === "!=") throw new Error(`The filter ${text} needs a single value without surrounding spaces.`);
   const pattern = (values) => patternOf(values).replace(/\s/g, (c) => `\\x{${c.charCodeAt(0).toString(16)}}`);
-  return `${key}=~${join(all, pattern, comparison === "=" ? escapeRegex : undefined)}`;
+  return `${key}${comparison === "!~" ? comparison : "=~"}${join(all, pattern, comparison === "=" ? escapeRegex : undefined)}`;
 }
 
 // fillChart returns a chart with the chosen values in all its queries. SQL has no variables.
@@ -147,12 +147,15 @@ export function fillChart(chart, chosen) {
       const legend = fillTitle(query.legend, chosen);
       return { ...query, promql: fillPromQL(query.promql, chosen), legend, step, scrape };
     }
-    return query.mode === "form" ? { ...query, filters: query.filters.map((f) => fillFilter(f, chosen)) } : query;
+    if (query.mode !== "form") return query;
+    const part = parseFilter(query.part) === null ? query.part : fillFilter(query.part, chosen);
+    return { ...query, part, filters: query.filters.map((f) => fillFilter(f, chosen)) };
   }));
 }
 
 // undefinedIn returns the references of a chart to variables that do not exist.
 export function undefinedIn(chart, chosen) {
-  const texts = queries(chart).flatMap(({ mode, promql, filters }) => ({ promql, form: filters })[mode] ?? []);
+  const texts = queries(chart).flatMap(({ mode, promql, filters, part }) =>
+    ({ promql, form: [...filters, part] })[mode] ?? []);
   return [...new Set(namesIn(texts.join("\n")))].filter((name) => !chosen.has(name)).map((name) => `$${name}`);
 }

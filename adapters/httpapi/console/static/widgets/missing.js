@@ -1,6 +1,8 @@
 // Finds the names in a query that do not exist, and suggests the closest ones that do.
 
-import { groupLabels, parseFilter } from "../promql/selector.js";
+import { filtersOf } from "../promql/filter.js";
+import { groupLabels } from "../promql/selector.js";
+import { isAggregate } from "../query/functions.js";
 import { metricsOf } from "../query/languages.js";
 import { Suggestions, namesMax, valuesMax } from "./suggest.js";
 
@@ -11,17 +13,19 @@ export async function missing(query, suggestions) {
 }
 
 async function firstMissing(query, suggestions) {
-  const { mode, metric, by, filters } = query;
+  const { mode, metric, by } = query;
   const names = await suggestions.names();
   const unknown = metricsOf(query).find((name) => lacks(names, name, namesMax));
   if (unknown !== undefined) return sentence(`There is no metric ${unknown}`, unknown, names);
   if (mode === "promql") return "";
   const keys = await suggestions.keys(metric);
-  const named = filters.map(parseFilter).filter((f) => f.comparison === "=" && f.value !== "");
-  for (const key of [...groupLabels({ by }), ...named.map((f) => f.key)]) {
+  const filters = filtersOf(query).filter((f) => !f.ofValue && f.value !== "");
+  const named = filters.filter((f) => f.comparison === "=");
+  // The node warns of the tags in the filters of an aggregation.
+  for (const key of [...groupLabels({ by }), ...(isAggregate(query) ? [] : filters).map((f) => f.key)]) {
     if (lacks(keys, key)) return sentence(`No series of ${metric} has the tag ${key}`, key, keys);
   }
-  for (const { key, value } of named) {
+  for (const { key, value } of named.filter((f) => keys.includes(f.key))) {
     const values = await suggestions.values(metric, key);
     if (lacks(values, value)) return sentence(`No series of ${metric} has ${key}=${value}`, value, values);
   }

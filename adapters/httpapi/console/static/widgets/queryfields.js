@@ -2,8 +2,10 @@
 // The fields of one query, in the form, in PromQL or in SQL. Explore and the editor of a panel share them.
 
 import { unitChoices } from "../base/unit.js";
+import { readFilter } from "../promql/filter.js";
 import { groupedFunctions, isTimeWeighted, newFunction } from "../query/functions.js";
-import { functionFor, functions, parseFilter } from "../query/query.js";
+import { filterProblem } from "../query/problem.js";
+import { functionFor, functions } from "../query/query.js";
 import { reducerOf } from "../query/reduce.js";
 import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
@@ -56,7 +58,7 @@ export function queryFields(query, i, { tabs, suggestions, go, remove }) {
 function formFields(query, { suggestions, go: open, nameOf }) {
   /** @type {Go} */
   const go = (next) => open({ ...next, promql: "", sql: "" }); // the editors start from the new query
-  /** @type {(name: "metric" | "by" | "hold", properties: object) => HTMLInputElement} */
+  /** @type {(name: "metric" | "by" | "hold" | "part" | "of", properties: object) => HTMLInputElement} */
   const input = (name, properties) => {
     const onchange = (/** @type {Change} */ { target }) => go({ ...query, [name]: target.value.trim() });
     return el("input", { name: nameOf(name), value: query[name], onchange, ...properties });
@@ -77,12 +79,18 @@ function formFields(query, { suggestions, go: open, nameOf }) {
   const filter = el("input", {
     name: nameOf("filter"), placeholder: "tag=value", onchange: () => addFilter(filter, query, go),
   });
+  const condition = input("part", {
+    placeholder: "status=~5.. or value>500", onchange: () => setPart(condition, query, go),
+  });
   /** @type {(list: "groups" | "filters") => (before: string) => Promise<object>} */
   const ofMetric = (list) => (before) => suggestions[list](query.metric)(before);
   return [
     part("metric", "Metric", complete(metric, suggestions.metrics())),
     part("function", "Function", agg),
     isTimeWeighted(query) && part("hold", "Hold", withHolds(hold)),
+    query.agg === "share" && part("where", "Part", complete(condition, ofMetric("filters"))),
+    query.agg === "count_distinct" &&
+      part("by", "Of", complete(input("of", { placeholder: "counted tag" }), ofMetric("groups"))),
     part("by", "By", complete(input("by", { placeholder: "by tag" }), ofMetric("groups"))),
     part("where", "Where", complete(filter, ofMetric("filters"))),
     isTimeWeighted(query) && query.hold === "" && holdQuestion(hold),
@@ -152,17 +160,35 @@ function part(kind, label, control) {
 }
 
 /**
- * addFilter waits for the rest while only the tag is there.
  * @param {HTMLInputElement} input
  * @param {Query} query
  * @param {Go} go
  */
 function addFilter(input, query, go) {
-  const filter = parseFilter(input.value);
-  input.setCustomValidity(filter !== null || input.value === "" ? "" : "Write host=web-1, host!=web-1 or host=~web-.*");
-  if (filter === null) input.reportValidity();
-  else if (filter.value !== "") go({ ...query, filters: [...query.filters, input.value.trim()] });
-  else input.dispatchEvent(new Event("input"));
+  const next = { ...query, filters: [...query.filters, input.value.trim()] };
+  if (hasCondition(input, filterProblem(next))) go(next);
+}
+
+/** @type {typeof addFilter} */
+function setPart(input, query, go) {
+  if (hasCondition(input) || input.value === "") go({ ...query, part: input.value.trim() });
+}
+
+/**
+ * hasCondition reports whether an input has a whole condition. It shows why a text is none, but waits for the rest
+ * while only the tag is there.
+ * @param {HTMLInputElement} input
+ * @param {string} problem of the query with this condition
+ */
+function hasCondition(input, problem = "") {
+  const { filter, expected } = readFilter(input.value);
+  const [, unquoted] = /^["'](.*)["']$/.exec(filter?.value ?? "") ?? [];
+  let rejection = filter === undefined ? `Write ${expected}` : problem;
+  if (unquoted !== undefined) rejection = `Write ${filter?.key}${filter?.comparison}${unquoted}, without quotes`;
+  input.setCustomValidity(input.value === "" ? "" : rejection);
+  if (!input.reportValidity() || filter === undefined) return false;
+  if (filter.value === "") input.dispatchEvent(new Event("input"));
+  return filter.value !== "";
 }
 
 const editors = {

@@ -88,7 +88,7 @@ export class Suggestions {
   // filters completes the tag first, then its value.
   filters(metric) {
     return async (before) => {
-      const match = /^([^=!~]+)(=~|!=|=)/.exec(before);
+      const match = /^([^=!<>~]+)(=~|!~|!=|=)/.exec(before);
       if (match !== null) {
         return { start: match[0].length, choices: asText(await this.values(metric, match[1].trim())) };
       }

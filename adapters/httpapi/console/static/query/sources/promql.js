@@ -6,11 +6,12 @@ import { runsMax, runsOf, windowAt, windowsMax } from "../../base/calendar.js";
 import { counted } from "../../base/format.js";
 import { asBars, firstBarOf, lastBarOf, leadOf } from "../bars.js";
 import { formCaveats, translationCaveats } from "../caveats.js";
-import { isAcrossSeries } from "../functions.js";
+import { countsInWindow, isAcrossSeries } from "../functions.js";
 import { followsWindows } from "../languages.js";
 import { seriesOf } from "../lines.js";
 import { hasBars } from "../look.js";
 import { countSeries, isTruncation } from "../omitted.js";
+import { problemOf } from "../problem.js";
 import { comparesSamples, growsWithWindow } from "../queryanalysis.js";
 import { iso, range } from "../range.js";
 import { reducerOf } from "../reduce.js";
@@ -87,7 +88,7 @@ export const promql = {
   addsOverTime: (query, analysis) => growsWithWindow(analysis) && (followsWindows(query) || !comparesSamples(analysis)),
 
   isOrdered: (analysis) => analysis?.sorts ?? false,
-  canAlert: () => true,
+  canAlert: (query) => problemOf(query) === "",
 };
 
 /** @type {import("./source.js").Source<Response>} */
@@ -143,7 +144,7 @@ function rangeRequest(query, expr, { start, end, step }) {
  */
 function windowRequests(query) {
   const { interval, regular } = query.spacing;
-  const isSampled = isAcrossSeries(query) && regular && !averagesEvents(query);
+  const isSampled = isAcrossSeries(query) && regular && !averagesEvents(query) && !countsInWindow(query);
   const least = isSampled ? Math.ceil(1.5 * interval) : 0; // to have a sample of each series
   const runs = runsOf({ from: range(query).from, to: endOf(query) }, windowOf(query));
   return runs.map(({ start, count, width: step, covered, offset }) => {
