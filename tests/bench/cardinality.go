@@ -26,6 +26,7 @@ var cardinalityShapes = []struct {
 	{"restart", measureRestart},
 	{"churn", measureChurn},
 	{"events", measureEvents},
+	{"shares", measureShares},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
 }
