@@ -2,6 +2,7 @@
 package dashboards
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -177,7 +178,7 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := s.checkSharing(d); err != nil {
+	if err := cmp.Or(s.checkSharing(d), s.checkConditions(d)); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	d.Imported = d.Imported || usesImportedFields(d)

@@ -207,3 +207,25 @@ func TestMarkersAndSharingNeedLevel8(t *testing.T) {
 	f(7, "", []string{}, `{"charts":[]}`)
 	f(8, "deploy", []string{"acme"}, `{"charts":[],"markers":"deploy","shared_with":["acme"]}`)
 }
+
+func TestFiltersThatTheLastReleaseMisreadsNeedLevel8(t *testing.T) {
+	f := func(at level, queries string, isStored bool) {
+		t.Helper()
+		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+		if isStored {
+			documents.EXPECT().Put(gomock.Any(), gomock.Any())
+		}
+		d := inbound.Dashboard{
+			Name: "team", Variables: []inbound.Variable{}, Markers: new(""), SharedWith: []string{},
+			Charts: []inbound.Chart{{Queries: queries}},
+		}
+		_, err := dashboards.New(documents, at, &budget{}).SetDashboard(t.Context(), d)
+		if (err == nil) != isStored || (err != nil && fault.From(err).Code() != "upgrade_needed") {
+			t.Errorf("level %d, %s: %v, want it stored: %v", at, queries, err, isStored)
+		}
+	}
+	f(7, "metric=m&filter=value%3C%3D300", false)
+	f(7, "metric=m&also=metric%3Dm%26filter%3Dvalue%21%253D45", false)
+	f(7, "metric=m&filter=value%3D300&filter=value!%3Dhigh&filter=value%3E300&part=value%3C%3D300", true)
+	f(8, "metric=m&filter=value%3C%3D300", true)
+}

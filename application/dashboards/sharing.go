@@ -30,8 +30,8 @@ func markersOf(d inbound.Dashboard) string {
 	return *d.Markers
 }
 
-// allowsSharing reports whether the format level has markers and sharing.
-func (s *Service) allowsSharing() bool {
+// hasLevel8 reports whether the format level has markers, sharing and all conditions.
+func (s *Service) hasLevel8() bool {
 	state := s.cluster.State()
 	return state != nil && state.FormatLevel() >= cluster.Level8
 }
@@ -41,7 +41,7 @@ func (s *Service) checkSharing(d inbound.Dashboard) error {
 	switch {
 	case markersOf(d) == "" && len(d.SharedWith) == 0:
 		return nil
-	case !s.allowsSharing():
+	case !s.hasLevel8():
 		return errUpgradeNeeded
 	case len(markersOf(d)) > inbound.DashboardMarkersBytesMax:
 		return fault.Field("markers", "is too long",
