@@ -44,7 +44,7 @@ export class MarkerFeed {
   query = {};
   template = {};
   #problems = el("div");
-  #age = el("p", { class: "problem" });
+  #age = el("div");
   #list = el("div", { class: "on-paper soft" });
   #selector = "";
   /** @type {Chosen} */
@@ -88,7 +88,8 @@ export class MarkerFeed {
 
   /** @param {number} [age] in milliseconds, if the markers are old */
   showAge(age) {
-    update(this.#age, age !== undefined && this.isNeeded && `The markers are ${duration(age)} old.`);
+    update(this.#age, age !== undefined && this.isNeeded &&
+      el("p", { class: "problem" }, `The markers are ${duration(age)} old.`));
   }
 
   /**
