@@ -29,6 +29,10 @@ var allowed = []permitted{
 const (
 	bareDecimal = "DECIMAL without digits is a DOUBLE"
 	noisyTies   = "the warning of ties was noise"
+	rowArray    = "a row is an array, since the members of an object had no names"
+	timeFormat  = "all times have the format of the API"
+	equalNames  = "two generated names are equal, which Arrow does not allow"
+	asDuckDB    = "fmod, concat_ws, date_part and the column of range() follow DuckDB"
 )
 
 // allowedResults lists the differences in the results of TestStatements, which CHANGELOG.md names too.
@@ -42,6 +46,31 @@ var allowedResults = []permitted{
 	{httpMark + "SELECT host, arg_max(value, time) AS a, last(", "body.warnings", noisyTies},
 	{httpMark + "SELECT quantile_cont(value, 0.95), median(value), arg_max(", "body.warnings", noisyTies},
 	{httpMark + "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY value), last(", "body.warnings", noisyTies},
+	{httpMark + "DESCRIBE SELECT NULL AS x, [] AS y", "body.rows[3]", rowArray},
+	{postgresMark + "DESCRIBE SELECT NULL AS x, [] AS y", "body.rows[3]", rowArray},
+	{httpMark + "SELECT (1, 'a') AS r", "body.rows[0]", rowArray},
+	{postgresMark + "SELECT (1, 'a') AS r", "body.rows[0]", rowArray},
+	{httpMark + "SELECT list_zip([1], ['a'])", "body.rows[0]", rowArray},
+	{postgresMark + "SELECT list_zip([1], ['a'])", "body.rows[0]", rowArray},
+	{httpMark + "SELECT (s).upper(), s.upper()", "body.rows[0]", rowArray},
+	{postgresMark + "SELECT (s).upper(), s.upper()", "body.rows[0]", rowArray},
+	{httpMark + "SELECT row(a,b), [a,b]", "body.rows[0]", rowArray},
+	{postgresMark + "SELECT row(a,b), [a,b]", "body.rows[0]", rowArray},
+	{httpMark + "SELECT '2025-10-26T00:00:00+02:00'::TIMESTAMP_NS", "body.rows[0]", timeFormat},
+	{httpMark + "SELECT {'t': min(time)} AS s", "body.rows[0]", timeFormat},
+	{httpMark + "SELECT min(time)::TIMESTAMP_S AS s", "body.rows[0]", timeFormat},
+	{httpMark + "SELECT histogram(date_trunc(", "body.rows[0]", timeFormat},
+	{httpMark + "SELECT epoch_ms(t) AS a", "body.rows", timeFormat},
+	{httpMark + "SELECT time::time with time zone", "status was 200, is 400", equalNames},
+	{httpMark + "SELECT s !~~ 'a', s ~ 'a'", "status was 200, is 400", equalNames},
+	{httpMark + "SELECT a::varchar, a::varchar(9)", "status was 200, is 400", equalNames},
+	{httpMark + "SELECT s NOT SIMILAR TO 'a'", "status was 200, is 400", equalNames},
+	{httpMark + "SELECT *, r AS whole FROM range(1) r", "body.", asDuckDB},
+	{postgresMark + "SELECT *, r AS whole FROM range(1) r", "body.", asDuckDB},
+	{httpMark + "SELECT round_even(45.55::DOUBLE", "body.rows[0]", asDuckDB},
+	{postgresMark + "SELECT round_even(45.55::DOUBLE", "body.rows[0]", asDuckDB},
+	{httpMark + "SELECT epoch_ms('infinity'::TIMESTAMP)", "body.", asDuckDB},
+	{postgresMark + "SELECT epoch_ms('infinity'::TIMESTAMP)", "body.", asDuckDB},
 }
 
 // corrected lists the wrong results that a release returned for its stored data, with the right ones, by release

@@ -37,6 +37,12 @@ func TestReleases(t *testing.T) {
 	must(t, fleet.Await(t.Context(), requestMax, s.hasReported))
 	replayed, err := s.execAll(t.Context(), recorded)
 	must(t, err)
+	for i, e := range recorded {
+		if strings.HasPrefix(e.request, postgresMark) {
+			maskGeneratedNames(e.response)
+			maskGeneratedNames(replayed[i].response)
+		}
+	}
 	compareAll(t, recorded, replayed, allowed)
 }
 

@@ -2,6 +2,7 @@ package releases
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +21,7 @@ import (
 // httpMark begins a statement for POST /sql.
 const httpMark = "sql> "
 
-// TestStatements compares the values, types and column names of SQL statements with those of the last release, in
+// TestStatements compares the values, types and aliases of SQL statements with those of the last release, in
 // testdata/sql. With -record it writes a recording instead.
 func TestStatements(t *testing.T) {
 	if *record != "" {
@@ -31,8 +32,59 @@ func TestStatements(t *testing.T) {
 	replayed := slices.Clone(recorded)
 	for i := range replayed {
 		replayed[i].response = s.result(t, replayed[i].request)
+		maskGeneratedNames(recorded[i].response)
+		maskGeneratedNames(replayed[i].response)
 	}
 	compareAll(t, recorded, replayed, allowedResults)
+}
+
+var (
+	// namedColumn matches a column of a result: its name, and its type in Arrow or in PostgreSQL.
+	namedColumn = regexp.MustCompile(`(?s)^(.*?) (\w+|decimal\(.*\)|(?:time\w*\[|\w+<).*)$`)
+	// stableName matches an alias, and the one generated name that the manual shows.
+	stableName = regexp.MustCompile(`^([\pL_][\pL\d_ .]*|count_star\(\))$`)
+)
+
+func isGenerated(name string) bool {
+	return !stableName.MatchString(name) || name == "true" || name == "false"
+}
+
+// maskGeneratedNames replaces the names that DuckDB gives to expressions, on which programs must not rely.
+func maskGeneratedNames(a response) {
+	body, _ := a.body.(map[string]any)
+	columns, _ := body["columns"].([]any)
+	for i, column := range columns {
+		if parts := namedColumn.FindStringSubmatch(fmt.Sprint(column)); parts != nil && isGenerated(parts[1]) {
+			columns[i] = "? " + parts[2]
+		}
+	}
+	rows, _ := body["rows"].([]any)
+	for i, row := range rows {
+		if text, isJSON := row.(string); isJSON {
+			rows[i] = maskKeys(text)
+		}
+	}
+}
+
+// maskKeys is maskGeneratedNames for a row in JSON. It returns other text as it is.
+func maskKeys(row string) string {
+	decoder := json.NewDecoder(strings.NewReader(row))
+	if first, _ := decoder.Token(); first != json.Delim('{') {
+		return row
+	}
+	var members []string
+	for decoder.More() {
+		var value json.RawMessage
+		key, err := decoder.Token()
+		if err != nil || decoder.Decode(&value) != nil {
+			return row
+		}
+		if isGenerated(fmt.Sprint(key)) {
+			key = "?"
+		}
+		members = append(members, fmt.Sprintf("%s:%s", key, value))
+	}
+	return strings.Join(members, ",")
 }
 
 func recordStatements(t *testing.T, release string) {

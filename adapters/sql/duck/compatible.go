@@ -8,8 +8,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 )
 
-// formerSettings keep the meaning of statements that programs already send. TestFormerSettings has one for each.
-var formerSettings = map[string]string{
+// dialectSettings choose the meanings that the manual gives, and accept what tools generate, such as ORDER BY true.
+// TestDialectSettings has a statement for each.
+var dialectSettings = map[string]string{
 	"regex_match_operator_semantics": "'full'",
 	"lambda_syntax":                  "'ENABLE_SINGLE_ARROW'",
 	"error_on_division_by_zero":      "false",
@@ -17,48 +18,32 @@ var formerSettings = map[string]string{
 	"legacy_disable_null_type":       "true",
 }
 
-// formerMacros replace functions that have got other types or round in another way.
-var formerMacros = map[string]string{
-	"round_even": roundEven, "roundbankers": roundEven, "fmod": "(x, y) AS x - y * floor(x / y)",
-}
-
+// roundEven replaces round_even and roundbankers. DuckDB's miss a decimal tie, and make 45.5 of 45.55.
 const roundEven = "(x, n) AS if(abs(x) * power(10, n + 1) % 10 = 5, round(x / 2, n) * 2, round(x, n))"
 
-// keepMeaning changes the constructs for which DuckDB has no such setting. It sets mustRender if there are any.
+// keepMeaning changes the constructs that DuckDB would misread or reject. It sets mustRender if there are any.
 func (r *run) keepMeaning(parsed node) error {
-	for name, definition := range formerMacros {
+	for _, name := range []string{"round_even", "roundbankers"} {
 		if parsed.contains(func(n node) bool { return sameName(n.text(keyFunctionName), name) }) {
-			if err := r.db.create("CREATE MACRO " + name + definition); err != nil {
+			if err := r.db.create("CREATE MACRO " + name + roundEven); err != nil {
 				return err
 			}
 		}
-	}
-	changed, err := r.nameRowsStructs(parsed)
-	if err != nil {
-		return err
 	}
 	if err := r.guardBareIn(parsed); err != nil {
 		return err
 	}
 	keepMicroseconds(parsed)
-	parsed.walk(keepTypes)
-	if parsed.contains(func(n node) bool { return n[wrapper] != nil }) {
-		err = r.rewriteEach(parsed, func(node) (string, []node) { return "", nil })
-		changed = true
-	}
 	for _, window := range parsed.find(hasVolatileOrder) {
 		window[keyArgOrders], window[keyOrders] = window[keyOrders], []any{}
 		window[keyStart], window[keyEnd] = "UNBOUNDED_PRECEDING", "UNBOUNDED_FOLLOWING"
-		changed = true
-	}
-	for _, item := range parsed.find(isNamedAfterAlias) {
-		item[keyColumnNameAlias] = []any{foldCase(item.child(keyFunction).text(keyFunctionName))}
-		changed = true
-	}
-	if changed {
 		parsed[mustRender] = true
 	}
-	return err
+	if !parsed.contains(func(n node) bool { return n[wrapper] != nil }) {
+		return nil
+	}
+	parsed[mustRender] = true
+	return r.rewriteEach(parsed, func(node) (string, []node) { return "", nil })
 }
 
 // toMicroseconds converts the timestamps of other precisions, and leaves other types as they are.
@@ -66,7 +51,7 @@ const toMicroseconds = "replace_type(replace_type(replace_type($1, NULL::TIMESTA
 	"NULL::TIMESTAMP_MS, NULL::TIMESTAMP), NULL::TIMESTAMP_NS, NULL::TIMESTAMP)"
 
 // keepMicroseconds wraps the operands for which DuckDB may choose an overload that returns nanoseconds: such
-// timestamps, and the dates of an average.
+// timestamps, and the dates of an average. That of AT TIME ZONE would convert a time in the opposite direction.
 func keepMicroseconds(parsed node) {
 	isCoarse := func(n node) bool { return castsTo(n, plainTimestamps[1:]...) || castsTo(n, "TIMESTAMP_NS") }
 	hasCoarse, dates := parsed.contains(isCoarse), map[string]bool{}
@@ -89,31 +74,6 @@ func keepMicroseconds(parsed node) {
 			wrap(operand, toMicroseconds)
 		}
 	})
-}
-
-// keepTypes casts the result of date_part with a unit from a column, which DuckDB makes a DOUBLE, and the arguments of
-// concat_ws, which would join the elements of a list.
-func keepTypes(call node) {
-	switch name, arguments := call.text(keyFunctionName), nodes(call.list(keyChildren)); {
-	case len(arguments) < 2:
-	case (name == "date_part" || name == "datepart") && arguments[0].has(typeColumn) && isPlainCall(call):
-		wrap(call, "replace_type($1, NULL::DOUBLE, NULL::BIGINT)")
-	case name == "concat_ws":
-		for _, argument := range arguments[1:] {
-			if isVariable(argument) && !argument.has("STAR") {
-				wrap(argument, "$1::VARCHAR")
-			}
-		}
-	}
-}
-
-// generators are the table functions whose column has their name.
-var generators = setOf("range generate_series unnest")
-
-// isNamedAfterAlias reports whether n is such as range(3) r, whose column DuckDB would call r.
-func isNamedAfterAlias(n node) bool {
-	return generators[foldCase(n.child(keyFunction).text(keyFunctionName))] && n.text(keyAlias) != "" &&
-		len(n.list(keyColumnNameAlias)) == 0
 }
 
 // orderedByArgument are the window functions that return the same with ORDER BY among their arguments, if the frame is

@@ -9,8 +9,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-// TestFormerSettings runs a statement for each setting with it, and without it.
-func TestFormerSettings(t *testing.T) {
+// TestDialectSettings runs a statement for each setting with it, and without it.
+func TestDialectSettings(t *testing.T) {
 	cases := map[string]struct{ expression, want string }{
 		"regex_match_operator_semantics": {"'web-10' ~ 'web-1'", "false"},
 		"lambda_syntax":                  {"list_transform([1], x -> x + 1)", "[2]"},
@@ -18,8 +18,8 @@ func TestFormerSettings(t *testing.T) {
 		"order_by_non_integer_literal":   {"(SELECT 1 ORDER BY true)", "1"},
 		"legacy_disable_null_type":       {"(SELECT column_type FROM (DESCRIBE SELECT NULL))", "INTEGER"},
 	}
-	all := formerSettings
-	t.Cleanup(func() { formerSettings = all })
+	all := dialectSettings
+	t.Cleanup(func() { dialectSettings = all })
 	complete := openForTest(t)
 	for name := range all {
 		c := cases[name]
@@ -27,8 +27,8 @@ func TestFormerSettings(t *testing.T) {
 		if got, _, err := complete.query(sql); got != c.want || err != nil {
 			t.Errorf("%s: %s=%s, %v, want %s", name, sql, got, err, c.want)
 		}
-		formerSettings = maps.Clone(all)
-		delete(formerSettings, name)
+		dialectSettings = maps.Clone(all)
+		delete(dialectSettings, name)
 		if got, _, _ := openForTest(t).query(sql); got == c.want {
 			t.Errorf("%s does not need %s", sql, name)
 		}

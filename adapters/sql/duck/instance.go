@@ -88,11 +88,11 @@ func (o Options) config() map[string]string {
 
 // settings returns the statements that set the remaining options, which need an open instance or a certain order.
 func (o Options) settings() []string {
-	var former []string
-	for name, value := range formerSettings {
-		former = append(former, "SET GLOBAL "+name+" = "+value)
+	var dialect []string
+	for name, value := range dialectSettings {
+		dialect = append(dialect, "SET GLOBAL "+name+" = "+value)
 	}
-	return append(former,
+	return append(dialect,
 		"SET GLOBAL TimeZone = 'UTC'",
 		"SET GLOBAL errors_as_json = true",
 		"SET GLOBAL delim_join_as_cte = false", // planner.go and lineage.go read correlated subqueries as joins
@@ -199,7 +199,7 @@ func (i *instance) describe(sql string) (columns []column, err error) {
 	for c := range mapping.PreparedStatementColumnCount(prepared) {
 		kind := mapping.PreparedStatementColumnLogicalType(prepared, c)
 		columns = append(columns, column{
-			name: mapping.PreparedStatementColumnName(prepared, c), kind: mapping.GetTypeId(kind), json: jsonOf(kind),
+			name: mapping.PreparedStatementColumnName(prepared, c), kind: mapping.GetTypeId(kind),
 		})
 		mapping.DestroyLogicalType(&kind)
 	}

@@ -134,7 +134,7 @@ func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 // formatColumns returns a select list over the result that formats what COPY would write in another way, or "" if there
 // is nothing. COPY has one format for all timestamps, which ends in Z.
 func (r *run) formatColumns(format statement.Format) (string, error) {
-	if (format != statement.JSON || r.isFlat) && !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
+	if !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
 		return "", nil
 	}
 	columns, err := r.describe(r.sql)
@@ -148,8 +148,8 @@ func (r *run) formatColumns(format statement.Format) (string, error) {
 		case r.holdsLocalTimes(i, c.kind):
 			value = "strftime(" + value + ", " + quoteString(strings.TrimSuffix(timestamps, "Z")) + ")"
 			changed = true
-		case format == statement.JSON && c.json != "":
-			value = strings.ReplaceAll(c.json, valueMark, value)
+		case format == statement.JSON && originAt(r.lineage.result, i).isLocal() && mayHoldTimes(c.kind):
+			value = "system.to_json(" + value + ")" // which writes times without a zone
 			changed = true
 		}
 		items[i] = value + " AS " + quoteName(c.name)
@@ -158,4 +158,14 @@ func (r *run) formatColumns(format statement.Format) (string, error) {
 		return "", nil
 	}
 	return strings.Join(items, ", "), nil
+}
+
+// mayHoldTimes reports whether COPY applies its format of timestamps to a type, or to its parts.
+func mayHoldTimes(kind mapping.Type) bool {
+	switch kind {
+	case mapping.TypeList, mapping.TypeArray, mapping.TypeStruct, mapping.TypeMap, mapping.TypeUnion:
+		return true
+	default:
+		return isZoneless(kind)
+	}
 }

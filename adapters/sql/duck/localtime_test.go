@@ -58,5 +58,5 @@ func TestErrorsAfterConversionsKeepTheirPosition(t *testing.T) {
 
 func TestConversionsKeepColumnNames(t *testing.T) {
 	expectCSV(t, newSource(), "SELECT (time AT TIME ZONE 'America/Lima')::DATE, sum(value) AS s FROM mem GROUP BY 1",
-		`"CAST(main.timezone('America/Lima', ""time"") AS ""DATE"")",s`+"\n1969-12-31,60.0")
+		`"CAST(timezone('America/Lima', ""time"") AS DATE)",s`+"\n1969-12-31,60.0")
 }

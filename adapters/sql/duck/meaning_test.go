@@ -26,12 +26,12 @@ func TestConstructsKeepTheirMeaning(t *testing.T) {
 		"hour(time AT TIME ZONE 'Asia/Tokyo' AT TIME ZONE 'Asia/Dubai') AS b FROM mem LIMIT 1", `{"a":9,"b":19}`)
 	f(duck, "SELECT count(m.*) AS n FROM mem LEFT JOIN (SELECT 'b' AS host) m USING (host)", `{"n":3}`)
 	f(duck, "SELECT (1, [(2, NULL)]) AS r, [min(time)] AS l FROM mem",
-		`{"r":{"":1,"":[{"":2,"":null}]},"l":["1970-01-01 00:00:00"]}`)
-	f(duck, "SELECT 1"+strings.Repeat("0", 42), `{"1e+42":1e42}`)
+		`{"r":[1,[[2,null]]],"l":["1970-01-01T00:00:00.000000Z"]}`)
+	f(duck, "SELECT 1"+strings.Repeat("0", 42)+" AS n", `{"n":1e42}`)
 	f(duck, "SELECT round(21.15::DOUBLE, 1) AS a, round(1250::DOUBLE, -2) AS b, round(NULL::DOUBLE, 1) AS c",
 		`{"a":21.2,"b":1300.0,"c":null}`)
 	f(duck, "SELECT list(try(sqrt(nullif(value, 20) - 14))) AS l FROM mem", `{"l":[null,null,4.0]}`)
-	f(duck, "SELECT histogram(time) AS h FROM mem WHERE value = 10", `{"h":{"1970-01-01 00:00:00":1}}`)
+	f(duck, "SELECT histogram(time) AS h FROM mem WHERE value = 10", `{"h":{"1970-01-01T00:00:00.000000Z":1}}`)
 	f(duck, "SELECT * LIKE 'ho%' FROM mem LIMIT 1", `{"host":"a"}`)
 	// The chance that a random order of 100 rows is their own is negligible.
 	f(duck, "SELECT count(DISTINCT r) AS n, bool_or(r <> range + 1) AS shuffled FROM "+

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -93,6 +94,31 @@ func (r *run) widenBareDecimals(parsed node, text string) error {
 	}
 	parsed[mustRender] = true
 	return nil
+}
+
+// writtenType returns the tokens of a cast from its type on.
+func writtenType(text string, cast node) (tokens tokenList) {
+	at := cast.number(keyQueryLocation)
+	if at < 0 || at >= len(text) {
+		return nil
+	}
+	const tokensMax = 8
+	depth, inType := 0, !beginsWith(text, at, "cast") && !beginsWith(text, at, "try_cast")
+	for token := range pgsql.Tokens(text[at:]) {
+		switch {
+		case len(tokens) == tokensMax:
+			return tokens
+		case inType && (len(tokens) > 0 || !token.Is("::")):
+			tokens = append(tokens, token)
+		case token.Is("("):
+			depth++
+		case token.Is(")"):
+			depth--
+		case token.Is("AS") && depth == 1:
+			inType = true
+		}
+	}
+	return tokens
 }
 
 // aliasLevelsMax bounds the subqueries through which throughAliases follows an expression.

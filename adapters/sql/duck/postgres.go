@@ -27,8 +27,9 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 	if err != nil {
 		return nil, r.withClientPosition(err, "")
 	}
+	isRespelled := r.recordPostgresNames(text, parsed)
 	readOverlaps(parsed)
-	r.written = written{sql: r.sql, tree: parsed.clone(), rounded: map[string]bool{}}
+	r.written = written{sql: r.sql, tree: parsed.clone()}
 	r.parameterCount = countParameters(parsed)
 	dropDatabaseNames(parsed)
 	t := &translation{run: r, start: start, withNames: withNames(parsed)}
@@ -40,13 +41,38 @@ func (r *run) parsePostgres(text string, start wire.Start) (node, error) {
 			return nil, err
 		}
 	}
-	switch {
-	case parsed[mustRender] != nil, !reflect.DeepEqual(parsed, t.onlyNamed):
+	if isRespelled || parsed[mustRender] != nil || !reflect.DeepEqual(parsed, r.written.tree) {
 		return r.replace(parsed)
-	case reflect.DeepEqual(parsed, r.written.tree):
-		return parsed, nil
 	}
-	return r.replaceUnlessOnlyNamed(parsed, r.written.tree.clone())
+	return r.settleNames(parsed), nil
+}
+
+// written is a statement after translateSyntax, and before the translation of its tree.
+type written struct {
+	sql  string
+	tree node
+}
+
+// recordPostgresNames is recordNames for a statement that has passed translateSyntax. It reports whether that has
+// changed the name of a column. A statement that DuckDB cannot parse as it was written is named after its
+// translation.
+func (r *run) recordPostgresNames(text string, translated node) (isRespelled bool) {
+	r.recordNames(translated)
+	if len(r.unnamed) == 0 || slices.Equal(strings.Fields(text), strings.Fields(r.sql)) {
+		return false
+	}
+	original, err := r.db.parse(text)
+	if err != nil {
+		return false
+	}
+	locate(original, charactersOf(text))
+	for _, item := range unnamedItems(original) {
+		other := r.asWritten(item)
+		if other != nil && !sameTree(map[string]any(other), map[string]any(item), map[string]string{}) {
+			r.unnamed[item.text(position)], isRespelled = item, true
+		}
+	}
+	return isRespelled
 }
 
 // beginPostgres applies the settings of the dialect and of the session.
@@ -70,7 +96,6 @@ type translation struct {
 	*run
 	start     wire.Start
 	withNames map[string]bool // which hide catalog tables
-	onlyNamed node            // the statement with the names of its columns, if nothing else had changed by then
 	witnesses int             // how many joinWitnesses has to add
 }
 

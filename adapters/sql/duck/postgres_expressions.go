@@ -2,7 +2,6 @@ package duck
 
 import (
 	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,29 +9,10 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// expressions translates what does not depend on types, and gives the columns the names that restoreNames expects.
+// expressions translates what does not depend on types.
 func (t *translation) expressions(parsed node) error {
 	parsed.walk(t.markOperands)
-	isUnchanged := reflect.DeepEqual(parsed, t.written.tree)
-	t.nameResults(parsed, t.sql, func(item node) style {
-		if item.contains(t.isNamedAsTranslated) && !item.contains(isRewritten(t.replacementOf)) {
-			return notYet
-		}
-		return asRendered
-	})
-	if isUnchanged {
-		t.onlyNamed = parsed.clone()
-	}
-	if err := t.rewriteEach(parsed, t.replacementOf); err != nil {
-		return err
-	}
-	t.nameResults(parsed, t.sql, func(node) style { return asReparsed })
-	return nil
-}
-
-// isNamedAsTranslated reports whether the name of a column that contains n shows its translation.
-func (t *translation) isNamedAsTranslated(n node) bool {
-	return isSeries(n) || (n.text(keyFunctionName) == "->>" && strings.Contains(t.sql, operatorFieldText))
+	return t.rewriteEach(parsed, t.replacementOf)
 }
 
 // The keys that mark the operands of //, which truncates only integers, and those that must be arrays.
@@ -166,6 +146,12 @@ var patternOperators = map[string]string{
 
 func mayEscape(pattern node) bool {
 	return isVariable(pattern) || strings.Contains(stringOf(pattern), `\`)
+}
+
+// isCaseless reports whether a call was written as ~* or !~*, for which the parser adds the option i.
+func isCaseless(call node) bool {
+	option := call.item(keyChildren, 2)
+	return call.text(keyFunctionName) == "regexp_full_match" && option != nil && option.number(keyQueryLocation) < 0
 }
 
 // sortsDistinct are the aggregates whose results show that PostgreSQL sorts to remove duplicates.

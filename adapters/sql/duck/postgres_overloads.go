@@ -232,7 +232,6 @@ func (r *run) replaceCalls(parsed node, chosen []node) (node, error) {
 		return parsed, nil
 	}
 	for _, n := range chosen {
-		r.written.record(n)
 		switch name, operands := operation(n); {
 		case name == "::int":
 			wrap(operands[0], quoteName(n.text(overload))+"($1)")

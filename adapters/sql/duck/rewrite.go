@@ -168,27 +168,6 @@ func (p *pushdown) partialColumns() []column {
 	return columns
 }
 
-// keepNames names the columns that contain an expression that may change.
-func (r *run) keepNames(parsed node, changes func(node) bool) error {
-	var items []node
-	parsed.walk(func(n node) { items = append(items, namedItems(n)...) })
-	return r.nameColumns(slices.DeleteFunc(items, func(item node) bool {
-		return !isUnnamed(item) || len(item.find(changes)) == 0 || !isNamedAfterItself(item)
-	}))
-}
-
-// nameColumns gives columns their current names as aliases, so that the rewrite preserves them.
-func (r *run) nameColumns(items []node) (err error) {
-	for _, item := range items {
-		if item.text(keyAlias) == "" && item.text(keyClass) != typeColumn {
-			if item[keyAlias], err = r.renderer.nameOf(item, "", asRendered); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // merge replaces an aggregate of samples.
 func (r *run) merge(m merge) error {
 	replacement, err := r.renderer.parseExpression(m.sql)
@@ -255,7 +234,7 @@ func (r *run) setSQL(rendered rendering, got, want []column) {
 // replace makes a changed tree the statement that runs, for changes that it cannot run without. It returns the tree of
 // the new SQL.
 func (r *run) replace(changed node) (node, error) {
-	if err := r.defineMacros(changed); err != nil {
+	if err := errors.Join(r.keepWrittenNames(changed), r.defineMacros(changed)); err != nil {
 		return nil, err
 	}
 	rendered, err := r.renderer.statement(changed)

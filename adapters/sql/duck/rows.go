@@ -44,9 +44,6 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 	if err != nil {
 		return d, "", r.withClientPosition(err, "")
 	}
-	if err := r.restoreNames(columns); err != nil {
-		return d, "", err
-	}
 	for i, p := range r.parameters {
 		if r.arrays[i] {
 			p.Type = cmp.Or(p.Type, statement.Text) | statement.Array
@@ -60,11 +57,7 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 			t.Type = statement.LocalTimestamp
 		}
 		d.Columns = append(d.Columns, statement.Column{Name: c.name, Type: t.Type})
-		value := fmt.Sprint("#", i+1)
-		if t.Type == statement.JSONText && c.json != "" {
-			value = strings.ReplaceAll(c.json, valueMark, value)
-		}
-		items[i] = "(" + value + ")" + t.cast
+		items[i] = fmt.Sprintf("(#%d)%s", i+1, t.cast)
 	}
 	return d, strings.Join(items, ", "), nil
 }

@@ -60,6 +60,7 @@ type run struct {
 	sql       string              // that DuckDB runs
 	rendered  node                // its tree, if setSQL has it and parseAgain has not taken it
 	wrapper   string              // prefix of sql that restores the column names, if any
+	unnamed   map[string]node     // see recordNames; by position
 	described map[string][]column // the columns of valid statements, by their SQL
 	positions map[string]string   // from sql after wrapper to the client's statement; nil if they are the same
 
@@ -81,7 +82,6 @@ type run struct {
 	respells    bool // some references are replaced because it does not
 
 	streams bool // the plan neither joins, groups nor sorts
-	isFlat  bool // it has none of the types respelledInJSON
 
 	heldBytesLeft atomic.Int64
 	scans         atomic.Int64 // how many have begun
@@ -166,39 +166,17 @@ func (r *run) parse(text string, start wire.Start) (node, error) {
 	return r.bindArrays(parsed, start)
 }
 
-// keepResults gives a statement in DuckDB's dialect the names and the meaning on which programs rely. It returns the
-// tree of the statement to run, and sets its SQL.
+// keepResults corrects what DuckDB would misread in a statement of its own dialect. It returns the tree of the
+// statement to run, and sets its SQL.
 func (r *run) keepResults(parsed node, text string) (node, error) {
-	original := parsed.clone()
-	isReplaced := func(n node) bool {
-		return isParameter(n) || sameName(n.child(keyFunction).text(keyFunctionName), aggregateFunction)
-	}
-	others := asWritten
-	if parsed.contains(isReplaced) {
-		others = asReparsed
-	}
-	named := r.nameResults(parsed, text, func(item node) style {
-		if item.contains(isReplaced) {
-			return asRendered
-		}
-		return others
-	})
+	r.recordNames(parsed)
 	if err := cmp.Or(r.widenBareDecimals(parsed, text), r.keepMeaning(parsed)); err != nil {
 		return nil, err
 	}
-	if !named && parsed[mustRender] == nil {
-		return original, nil
+	if parsed[mustRender] == nil {
+		return r.settleNames(parsed), nil
 	}
-	return r.replaceUnlessOnlyNamed(parsed, original)
-}
-
-// replaceUnlessOnlyNamed is replace, but a statement that differs only in names may run as its original.
-func (r *run) replaceUnlessOnlyNamed(changed, original node) (node, error) {
-	replaced, err := r.replace(changed)
-	if err != nil && changed[mustRender] == nil {
-		return original, nil
-	}
-	return replaced, err
+	return r.replace(parsed)
 }
 
 // describe returns the columns of a statement's result, without running it.

@@ -77,7 +77,6 @@ func (r *run) selectSamples(p *planner, parsed node) error {
 		return err
 	}
 	r.streams = !collectsRows(plan)
-	r.isFlat = !plan.contains(func(n node) bool { return respelledInJSON[n.text(keyID)] })
 	if r.zone != zoneUTC {
 		p.zoneOffset = zoneOffsetMax
 	}

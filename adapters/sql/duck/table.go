@@ -28,7 +28,6 @@ type column struct {
 	measure int    // 1-based index into a series' measures; 0 for the others
 
 	nanIsNull bool
-	json      string // see jsonOf; only in the columns of a result
 }
 
 // columnsOf returns the columns of a metric whose series have these tags.
