@@ -286,7 +286,9 @@ func TestLinesAreBounded(t *testing.T) {
 	f(comment[1:], -1, http.StatusNoContent, "")
 	f(strings.Repeat("m a=1\n", metric.BatchSamplesMax+1), -1, http.StatusRequestEntityTooLarge, `"limit":100000`)
 	defer rg.exhaustBodyBudget(t, "after all that")()
-	f("m a=1", 5, http.StatusServiceUnavailable, "too_many_bytes")
+	large := comment[:admission.ReserveStepBytes+1]
+	f(large, int64(len(large)), http.StatusServiceUnavailable, "too_many_bytes")
+	f(large[:len(large)-1], int64(len(large)-1), http.StatusNoContent, "") // A small body needs no budget.
 }
 
 func TestTokenMayContainAColon(t *testing.T) {

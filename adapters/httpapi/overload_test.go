@@ -1,20 +1,24 @@
 package httpapi
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 )
 
 // TestOverloadNeverMakesAgentsDropSamples checks that overload never yields a 4xx status, which agents do not retry.
 func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
-		f := func(why, target, body string) {
+		f := func(why, target string, length int, body string) {
 			t.Helper()
 			conn := s.raw(t, "POST "+target+" HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer "+token+
-				"\r\nContent-Type: application/x-protobuf\r\nConnection: close\r\nContent-Length: 5\r\n\r\n"+body)
+				"\r\nContent-Type: application/x-protobuf\r\nConnection: close\r\n"+
+				fmt.Sprintf("Content-Length: %d\r\n\r\n", length)+body)
 			defer closeNow(t, conn)
 			response, err := io.ReadAll(conn)
 			wantDelay := target != "/write" && target != "/api/v2/write" // InfluxDB's clients back off by themselves.
@@ -33,14 +37,14 @@ func TestOverloadNeverMakesAgentsDropSamples(t *testing.T) {
 		for _, target := range []string{
 			"/write", "/api/v2/write", "/api/v1/write", "/v1/metrics", "/api/v1/otlp/v1/metrics",
 		} {
-			f("a slow upload", target, "{")
+			f("a slow upload", target, 5, "{")
 			release := s.exhaustBodyBudget(t, target)
-			f("no memory for bodies", target, "m a=1")
+			f("no memory for bodies", target, admission.ReserveStepBytes+1, "m a=1")
 			release()
 			for range RequestsInFlightMaxDefault {
 				s.requests.Enter(-1)
 			}
-			f("too many requests", target, "m a=1")
+			f("too many requests", target, 5, "m a=1")
 			for range RequestsInFlightMaxDefault {
 				s.requests.Leave()
 			}

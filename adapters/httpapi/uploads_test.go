@@ -68,11 +68,15 @@ func TestStalledUploadsAreEvictedForMemory(t *testing.T) {
 		second := s.upload(t, bodyBytes, long)
 		defer closeNow(t, second)
 		synctest.Wait()
-		if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusTooManyRequests {
+		if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusCreated {
+			t.Errorf("a small write over the budget: %d %s", status, text)
+		}
+		large := oneSample + strings.Repeat(" ", admission.ReserveStepBytes)
+		if status, text := s.do(t, "POST", "/metrics", large); status != http.StatusTooManyRequests {
 			t.Errorf("a write over the budget: %d %s, want 429", status, text)
 		}
 		<-time.After(admission.StalledAfter - time.Second)
-		if status, text := s.do(t, "POST", "/metrics", oneSample); status != http.StatusCreated {
+		if status, text := s.do(t, "POST", "/metrics", large); status != http.StatusCreated {
 			t.Errorf("a write next to an upload that has stalled: %d %s", status, text)
 		}
 		if status, text := roundTrip(t, first, ""); status != http.StatusTooManyRequests {
