@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
@@ -99,6 +100,7 @@ func measureShares(ctx context.Context, o options, folder string, out io.Writer)
 }
 
 func (c calls) measure(ctx context.Context, o options, folder string, out io.Writer) (err error) {
+	var systems []*system
 	var runners []shareRunner
 	for _, starter := range o.singleNodes() {
 		s, errStart := starter.start(ctx, o, filepath.Join(folder, starter.name))
@@ -110,7 +112,7 @@ func (c calls) measure(ctx context.Context, o options, folder string, out io.Wri
 		if err := c.load(ctx, s); err != nil {
 			return err
 		}
-		runners = append(runners, c.runnerOf(s))
+		systems, runners = append(systems, s), append(runners, c.runnerOf(s))
 	}
 	duck, closeDuck, err := c.plainDuckDB(ctx, folder+".duckdb")
 	if err != nil {
@@ -118,7 +120,10 @@ func (c calls) measure(ctx context.Context, o options, folder string, out io.Wri
 	}
 	defer func() { err = errors.Join(err, closeDuck()) }()
 	for _, q := range c.queries() {
-		if err := q.compare(ctx, append(slices.Clip(runners), duck), o.rounds, c.count, out); err != nil {
+		part := fmt.Sprint("shares-", c.count, "-", strings.ReplaceAll(q.name, " ", "-"))
+		if err := o.profiled(ctx, part, systems, func() error {
+			return q.compare(ctx, append(slices.Clip(runners), duck), o.rounds, c.count, out)
+		}); err != nil {
 			return fmt.Errorf("%s: %w", q.name, err)
 		}
 	}
