@@ -134,7 +134,7 @@ func (r *run) holdsLocalTimes(column int, kind mapping.Type) bool {
 // formatColumns returns a select list over the result that formats what COPY would write in another way, or "" if there
 // is nothing. COPY has one format for all timestamps, which ends in Z.
 func (r *run) formatColumns(format statement.Format) (string, error) {
-	if !slices.ContainsFunc(r.lineage.result, origin.isLocal) {
+	if !slices.ContainsFunc(r.lineage.result, origin.hasLocal) {
 		return "", nil
 	}
 	columns, err := r.describe(r.sql)
@@ -148,7 +148,7 @@ func (r *run) formatColumns(format statement.Format) (string, error) {
 		case r.holdsLocalTimes(i, c.kind):
 			value = "strftime(" + value + ", " + quoteString(strings.TrimSuffix(timestamps, "Z")) + ")"
 			changed = true
-		case format == statement.JSON && originAt(r.lineage.result, i).isLocal() && mayHoldTimes(c.kind):
+		case format == statement.JSON && originAt(r.lineage.result, i).hasLocal() && mayHoldTimes(c.kind):
 			value = "system.to_json(" + value + ")" // which writes times without a zone
 			changed = true
 		}

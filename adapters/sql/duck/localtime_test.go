@@ -60,3 +60,22 @@ func TestConversionsKeepColumnNames(t *testing.T) {
 	expectCSV(t, newSource(), "SELECT (time AT TIME ZONE 'America/Lima')::DATE, sum(value) AS s FROM mem GROUP BY 1",
 		`"CAST(timezone('America/Lima', ""time"") AS DATE)",s`+"\n1969-12-31,60.0")
 }
+
+// TestNestedLocalTimesHaveNoZ puts the local time of a sample at midnight UTC into a list beside its UTC time.
+func TestNestedLocalTimesHaveNoZ(t *testing.T) {
+	expand := strings.NewReplacer("$m", `"http.time"`, "$l", "local_time(time, 'Asia/Tokyo')")
+	const local, utc = `"1970-01-01 09:00:00"`, `"1970-01-01T00:00:00.000000Z"`
+	for text, want := range map[string]string{
+		"SELECT {'first': min(time), 'all': list($l)} AS s FROM $m":        local,
+		"SELECT t FROM (SELECT min(time) AS u, list($l) AS l FROM $m) t":   local,
+		"SELECT list(s) AS l FROM (SELECT (time, {'l': $l}) AS s FROM $m)": local,
+		"SELECT list(time) AS u, list($l) AS l FROM $m":                    utc,
+		"SELECT {'u': time, 'hour': hour($l)} AS s FROM $m":                utc,
+		"SELECT s.u FROM (SELECT {'u': time, 'l': [$l]} AS s FROM $m)":     utc,
+	} {
+		result, err := run(t, newSource(), expand.Replace(text), statement.JSON)
+		if err != nil || !strings.Contains(result, want) || strings.Contains(result, "T09:") {
+			t.Errorf("%s: %s, %v, want %s", text, result, err, want)
+		}
+	}
+}

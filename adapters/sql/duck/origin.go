@@ -16,6 +16,8 @@ const (
 	fromFloat                       // a double that is no numeric in PostgreSQL
 	fromEpoch                       // a Unix time, which has 16 digits
 	fromBigint                      // an integer that is at least a bigint in PostgreSQL
+	// containsLocal marks a nested value with a local time in it, even if a UTC time beside that takes precedence.
+	containsLocal
 	// Only the results of sum and avg themselves have one of these.
 	sumOfDoubles
 	sumOfExactType
@@ -27,6 +29,9 @@ const (
 )
 
 func (o origin) isLocal() bool { return o&fromLocal != 0 || o&(fromZoneless|fromUTC) == fromZoneless }
+
+// hasLocal reports whether a value is a local time, or contains one.
+func (o origin) hasLocal() bool { return o.isLocal() || o&containsLocal != 0 }
 
 func originAt(columns []origin, i int) origin {
 	if i < 0 || i >= len(columns) {
@@ -49,6 +54,8 @@ func union(rows [][]origin) (columns []origin) {
 }
 
 const typeInstant = "TIMESTAMP WITH TIME ZONE"
+
+var nestedTypes = setOf("LIST ARRAY STRUCT TUPLE MAP UNION")
 
 func typeOf(expression node) string { return expression.child(keyReturnType).text(keyID) }
 
@@ -79,6 +86,11 @@ func (l *lineage) expression(n node) (from origin) {
 	if from&fromUTC != 0 || (!slices.Contains(plainTimestamps, kind) && kind != "LIST" && kind != "") {
 		from &^= fromZoneless
 	}
+	if nestedTypes[kind] && from&fromLocal != 0 {
+		from |= containsLocal
+	} else if !nestedTypes[kind] && kind != "" {
+		from &^= containsLocal
+	}
 	switch {
 	case kind == "BOOLEAN":
 		return 0
@@ -99,7 +111,7 @@ func (l *lineage) column(reference node) origin {
 	if from&(sumOfDoubles|sumOfExactType) != 0 {
 		l.mark(reference, from&sumOfDoubles != 0)
 	}
-	return from & (fromUTC | fromLocal | fromZoneless)
+	return from & (fromUTC | fromLocal | fromZoneless | containsLocal)
 }
 
 // aggregate returns the origin of an aggregate or window function, whose values come from its first argument.
@@ -138,7 +150,7 @@ func (l *lineage) operands(n node) origin {
 			}
 		})
 	}
-	from := cmp.Or(times, others)
+	from := cmp.Or(times, others) | others&containsLocal
 	if lambda := n.child(keyFunctionData).child(keyLambdaExpr); lambda != nil {
 		outer := l.parameter
 		l.parameter = from
