@@ -2,10 +2,8 @@ package aggregate
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -14,6 +12,10 @@ import (
 type composition struct {
 	tallies map[string][]tally           // by group, ascending by start
 	totals  map[metric.Timestamp]Partial // of all groups, by the start of the window
+}
+
+func newComposition() *composition {
+	return &composition{tallies: map[string][]tally{}, totals: map[metric.Timestamp]Partial{}}
 }
 
 // tally has what those queries have counted in one window of a group.
@@ -29,15 +31,18 @@ func (c *computation) readComposed() error {
 	if !req.isComposed() {
 		return nil
 	}
-	c.composed = &composition{tallies: map[string][]tally{}, totals: map[metric.Timestamp]Partial{}}
+	hasDistinct := c.composed != nil // from readSamplesAndDistinct
+	if !hasDistinct {
+		c.composed = newComposition()
+	}
 	if req.Has(ShareOfCount) || req.Has(ShareOfSum) {
 		if err := c.readTotals(); err != nil {
 			return err
 		}
 	}
-	if req.Has(CountDistinct) {
+	if req.Has(CountDistinct) && !hasDistinct {
 		if err := c.readDistinct(req.Query.span); err != nil {
-			return c.advise(err, "count_distinct takes one for each counted value in a window")
+			return c.advise(err, distinctAdvice)
 		}
 	}
 	if req.Has(Share) {
@@ -68,54 +73,6 @@ func (c *computation) readTotals() error {
 		}
 	}
 	return c.hold(int64(len(totals)) * cellBytes)
-}
-
-// readDistinct groups by the counted tags as well, and counts those groups. Windows are independent, so a range with
-// too many cells is halved.
-func (c *computation) readDistinct(span calendar.TimeRange) error {
-	q := c.request.Query.withDetail(0).Within(span)
-	keys := len(q.groupBy)
-	q.groupBy, q.listed = slices.Concat(q.groupBy, c.request.Of), nil
-	t, err := c.read(q)
-	if middle, canHalve := c.middleOf(span); canHalve && c.exceedsLimit(err) {
-		if err := c.readDistinct(calendar.Between(span.From(), middle-1)); err != nil {
-			return err
-		}
-		return c.readDistinct(calendar.Between(middle, span.To()))
-	}
-	if err != nil {
-		return err
-	}
-	counts := map[metric.Timestamp]uint64{} // of one group, whose values are adjacent in the table
-	for i, g := range t.Groups {
-		if slices.ContainsFunc(g.Tags[keys:], func(value string) bool { return value != "" }) {
-			for j := range g.Cells {
-				counts[g.Cells[j].Start]++
-			}
-		}
-		if i+1 < len(t.Groups) && slices.Equal(t.Groups[i+1].Tags[:keys], g.Tags[:keys]) {
-			continue
-		}
-		found := make([]tally, 0, len(counts))
-		for _, start := range slices.Sorted(maps.Keys(counts)) {
-			found = append(found, tally{start: start, distinct: counts[start]})
-		}
-		if err := c.addTallies(g.Tags[:keys], found); err != nil {
-			return err
-		}
-		counts = map[metric.Timestamp]uint64{}
-	}
-	return nil
-}
-
-// middleOf returns the start of the window that divides the windows with samples in a range, if there are several.
-func (c *computation) middleOf(span calendar.TimeRange) (middle metric.Timestamp, exists bool) {
-	w, sampled := c.request.Query.window, c.extent.windows
-	if w.IsZero() || sampled.IsEmpty() {
-		return 0, false
-	}
-	first, last := w.Start(max(span.From(), sampled.First())), w.Start(min(span.To(), sampled.Last()))
-	return w.End(w.Start(first + (last-first)/2)), first < last
 }
 
 // readFailing counts the selected samples that fail a condition, and adds the groups in which none passes. Dividing by

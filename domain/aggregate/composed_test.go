@@ -100,6 +100,32 @@ func TestDistinctCountsNeedMemoryForOneWindow(t *testing.T) {
 	}
 }
 
+func TestDistinctCountsReadTheSamplesOnce(t *testing.T) {
+	req := requestByMicrosecond(t, aggregate.CountDistinct)
+	req.Aggregations = append(req.Aggregations, aggregate.Sum, aggregate.Max)
+	all := append(staircase(t, 3), trace{series: seriesOf(t, "b", 0), times: []int64{1, 5}, values: []float64{7, 4}})
+	reads := 0
+	result, err := aggregatetest.Compute(req, func(q aggregate.Query) (aggregate.Table, error) {
+		reads++
+		return tableOfTraces(q, all)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got [][3]float64
+	for r := result.Read(); r.NextGroup(); {
+		for r.NextWindow() {
+			got = append(got, [3]float64{r.Values[0].Number, r.Values[1].Number, r.Values[2].Number})
+		}
+	}
+	if want := [][3]float64{{1, 1, 1}, {2, 9, 7}, {3, 3, 1}, {1, 4, 4}}; !slices.Equal(got, want) {
+		t.Errorf("the distinct counts, sums and maxima are %v, want %v", got, want)
+	}
+	if reads != 1 {
+		t.Errorf("%d reads, want 1", reads)
+	}
+}
+
 type exhaustedBudget struct{}
 
 func (exhaustedBudget) Take(int64) error { return aggregatetest.ErrTooLarge }
