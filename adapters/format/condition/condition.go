@@ -71,6 +71,8 @@ func parse(text string) (c Condition, expected string) {
 		return c, Forms
 	case c.Key == valueKey && isOrder:
 		return c, "a number without a unit, such as value" + c.Operator + "500"
+	case isOrder && comparesNumber: // The key may be the name of the metric, as in latency_ms>300.
+		return c, patternFor(c) + "; for the value of samples, write " + valueKey + c.Operator + c.Text
 	case isOrder:
 		return c, patternFor(c)
 	case c.Op == 0:

@@ -38,7 +38,10 @@ export function readFilter(text) {
   if (key === "value" && comparesNumber) return { filter: { key, comparison, value, ofValue: true } };
   if (key === "") return { expected: comparesNumber ? `value${comparison}${value}` : filterForms };
   if (key === "value" && isOrder) return { expected: `a number without a unit, such as value${comparison}500` };
-  if (isOrder) return { expected: patternFor({ key, comparison, value }) };
+  if (isOrder) { // The key may be the name of the metric, as in latency_ms>300.
+    const forValue = comparesNumber ? `; for the value of samples, write value${comparison}${value}` : "";
+    return { expected: patternFor({ key, comparison, value }) + forValue };
+  }
   if (respelt.has(comparison)) return { expected: key + respelt.get(comparison) + value };
   return { filter: { key, comparison, value } };
 }
