@@ -79,3 +79,14 @@ test("only a rule that late samples can mislead waits for them", () => {
   f(false, "x", "<", brief, samples(3600 * minute, "last", 2160 * minute));
   f(true, "x", "<", pending, samples(minute, "avg", 60 * minute)); // it may hold only one sample
 });
+
+test("a total from aggregate() that does not wait reads a complete range as well", () => {
+  const f = (window, operator, want) => {
+    const text = writeCondition({ kind: "series", unit: "number", step: 5000, monotonic: { above: true } },
+      { expr: `aggregate(x[${window}], "increase")`, operator, threshold: 5 }, { interval: minute, pendingFor: 0 });
+    assert.equal(text.split(" #")[0], want);
+  };
+  f("5m", ">", 'max_over_time((aggregate(x[5m], "increase"))[2m:1m]) > 5');
+  f("5m", "<", 'aggregate(x[5m] offset 1m, "increase") < 5');
+  f("1d", ">", 'aggregate(x[1d], "increase") > 5');
+});
