@@ -79,6 +79,8 @@ func selectionsFor(function string) []string {
 		return []string{"metric=level&filter=host!~h[01]"}
 	case function == "series_each_rate":
 		return []string{"metric=work_total"}
+	case function == "series_rate": // Its range follows from the sample interval, which events have only roughly.
+		return []string{"metric=work_total&by=zone"}
 	case strings.HasPrefix(function, "series_p"):
 		return []string{"metric=took_bucket&by=zone"}
 	case strings.HasPrefix(function, "series_"):
