@@ -38,6 +38,7 @@ var (
 var (
 	patternParameters = map[string]url.Values{
 		"tags":              {"match.a": {costly}, "match.b": {costly}},
+		"where":             {"where": {"a=~" + costly, "b=~" + costly}},
 		"query":             {"query": {costlySelector}},
 		"match[]":           {"match[]": {costlySelector}},
 		"filter":            {"filter": costlyFilters},
@@ -45,11 +46,11 @@ var (
 		"receiver":          {"receiver": {costly}, "filter": costlyFilters[:1]},
 		"q":                 {"q": {costlyStatements[0]}},
 	}
-	listParameters  = strings.Fields("metric param rule_name[] rule_group[] file[] creator")
-	plainParameters = strings.Fields("active agg approx bottom bucket by copies cursor db dry_run end ended " +
+	listParameters  = strings.Fields("metric of param rule_name[] rule_group[] file[] creator")
+	plainParameters = strings.Fields("active agg alertname bottom bucket by copies cursor db dry_run end ended " +
 		"exclude_alerts expired fill format freshness from group group_by group_limit group_next_token hold id ids " +
 		"inhibited keep key level limit list mode muted name org overwrite pending points precision replace " +
-		"scrapePool seconds silenced start state step strings time timeout timezone to top type verbose where window " +
+		"scrapePool seconds silenced start state step strings time timeout timezone to top type verbose window " +
 		"window_offset without")
 )
 
