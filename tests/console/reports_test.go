@@ -81,7 +81,10 @@ func TestReports(t *testing.T) {
 			savedChart{"Total", twoMonths + "metric=orders&agg=sum&view=stat"},
 			savedChart{"Latest", threeDays + "metric=orders&agg=series_sum"})
 		u.visit("#/dashboards?name=sales&from=2025-10&to=2025-10")
-		u.see("Europe/Berlin", "1,635,064.25", "To include every event, choose sum.")
+		u.see("Europe/Berlin", "1,635,064.25", "this function counts each series once.")
+		u.click("Edit the dashboard")
+		u.see("counts each series once. To include every event, choose sum.")
+		u.click("Done")
 		u.click("Daily")
 		u.click("Open in Explore")
 		u.see("each 1d in Europe/Berlin")
