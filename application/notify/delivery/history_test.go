@@ -3,12 +3,15 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,6 +133,29 @@ func TestRepeatedFailuresAreOneEntry(t *testing.T) {
 		f("", 6, "A:500×1 A:×1 A:×1 A:timeout×1 A:500×3 B:500×1 false")
 		f("", 2, "A:500×1 A:×1 true")
 		f("B", 6, "B:500×1 false")
+	})
+}
+
+func TestFailuresFromOtherPortsAreOneEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, began := &world{t: t}, time.Now()
+		h := w.start("a")
+		for i, cause := range []error{io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.ECONNRESET, syscall.ECONNRESET} {
+			err := &net.OpError{
+				Op: "read", Net: "tcp", Err: cause,
+				Source: &net.TCPAddr{IP: net.IPv6loopback, Port: 50000 + i},
+				Addr:   &net.TCPAddr{IP: net.IPv6loopback, Port: 443},
+			}
+			h.Record(outcome(notification.ResultFailed, err.Error(), "A"))
+			time.Sleep(time.Second)
+		}
+		var got []int
+		for _, e := range w.read(began, time.Now(), "", 10).Entries {
+			got = append(got, e.Attempts)
+		}
+		if want := []int{3, 1}; !slices.Equal(got, want) {
+			t.Errorf("the entries have %v attempts, want %v", got, want)
+		}
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -90,7 +91,7 @@ func (s *historyScan) read(
 func (s *historyScan) add(o notification.Attempt) {
 	key := fmt.Sprintf("%q %q %#v", o.Receiver, o.Integration, o.Alerts)
 	i, isFailing := s.failures[key]
-	if isFailing && o.Result == notification.ResultFailed && o.Cause == s.reply.Entries[i].Cause {
+	if isFailing && o.Result == notification.ResultFailed && isSameCause(o.Cause, s.reply.Entries[i].Cause) {
 		s.reply.Entries[i].Attempts++
 		s.reply.Entries[i].First = o.Time
 		return
@@ -104,4 +105,11 @@ func (s *historyScan) add(o notification.Attempt) {
 		s.failures[key] = len(s.reply.Entries)
 	}
 	s.reply.Entries = append(s.reply.Entries, notification.HistoryEntry{Attempt: o, Attempts: 1, First: o.Time})
+}
+
+// localAddress matches the source in the text of a net.OpError, whose port differs with each connection.
+var localAddress = regexp.MustCompile(`\S+:\d+->`)
+
+func isSameCause(a, b string) bool {
+	return a == b || localAddress.ReplaceAllString(a, "") == localAddress.ReplaceAllString(b, "")
 }
