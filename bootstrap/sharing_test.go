@@ -28,6 +28,9 @@ agent write{customer="acme"} token-of-agent
 	const root, acme, charts = "token-of-root", "token-of-acme", `"charts":[{"title":"Usage","questions":"metric=m"}]`
 	const both = `"markers":"deploy","shared_with":["acme","agent"]`
 	const list = `"variables":[{"name":"plan","kind":"list","values":["a"]}]`
+	all := func(value string) string {
+		return `"variables":[{"name":"c","kind":"label_values","label":"c","has_all":true,"all_value":"` + value + `"}]`
+	}
 	err := during(t, n, func() {
 		const notShared = `"code":"document_unknown","message":"no dashboard of this name is shared with this token"`
 		f(acme, "GET /dashboards/usage", "", unknown, notShared)
@@ -44,6 +47,9 @@ agent write{customer="acme"} token-of-agent
 		f(root, "PUT /dashboards/usage", "{"+charts+","+list+"}", http.StatusBadRequest, "list variable $plan")
 		f(root, "PUT /dashboards/listed", "{"+charts+","+list+"}", ok, "")
 		f(root, "PUT /dashboards/listed", "{"+charts+","+both+"}", http.StatusBadRequest, "list variable $plan")
+		f(root, "PUT /dashboards/all", "{"+charts+","+all("acme|other")+"}", ok, "")
+		f(root, "PUT /dashboards/all", "{"+charts+","+both+"}", http.StatusBadRequest, "all value of the variable $c")
+		f(root, "PUT /dashboards/all", "{"+charts+","+both+","+all(".*")+"}", ok, both)
 		f(root, "PUT /dashboards/usage", "{"+charts+`,"shared_with":["a b"]}`, http.StatusBadRequest, "shared_with[0]")
 
 		export := f(root, "GET /dashboards/usage", "", ok, both)

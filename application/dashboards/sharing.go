@@ -53,12 +53,25 @@ func (s *Service) checkSharing(d inbound.Dashboard) error {
 				"the first word of a line in the token file")
 		}
 	}
-	for _, v := range d.Variables {
-		if len(d.SharedWith) > 0 && (v.Kind == inbound.VariableList || v.Kind == inbound.VariableText) {
+	if len(d.SharedWith) == 0 {
+		return nil
+	}
+	return checkSharedVariables(d.Variables)
+}
+
+// checkSharedVariables rejects stored values that the panels need, so that they cannot be hidden from a reader.
+func checkSharedVariables(variables []inbound.Variable) error {
+	for _, v := range variables {
+		if v.Kind == inbound.VariableList || v.Kind == inbound.VariableText {
 			return fault.Field("shared_with",
 				fmt.Sprintf("would show the stored values of the %s variable $%s, which may name other series",
 					v.Kind, v.Name),
 				"a dashboard without list and text variables, or no sharing")
+		}
+		if strings.ContainsFunc(v.AllValue, func(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Digit) }) {
+			return fault.Field("shared_with",
+				fmt.Sprintf("would show the custom all value of the variable $%s, which may name other series", v.Name),
+				"an all_value that is empty or a wildcard such as .*, or no sharing")
 		}
 	}
 	return nil
