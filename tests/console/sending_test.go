@@ -62,6 +62,8 @@ func TestSendingAReport(t *testing.T) {
 	u.wantText("document.querySelectorAll('.as-table tbody tr').length", "250")
 	u.wantText(`[...document.querySelectorAll('nav, button:not(.plain), input, select')]
 		.filter((e) => e.checkVisibility()).length`, "0")
+	// Buttons would be blank in the headings that further pages repeat.
+	u.wantText("getComputedStyle(document.querySelector('.as-table th button')).display", "contents")
 	u.wantText("[...document.querySelectorAll('.content')].some((e) => e.scrollHeight > e.clientHeight + 9)", "false")
 	u.script("dispatchEvent(new Event('afterprint'))")
 
@@ -114,6 +116,12 @@ func TestMarkersOfASharedDashboard(t *testing.T) {
 	u.press(kb.ArrowRight)
 	u.see("deploy customer=other, version=<v2>")
 
+	u.script("dispatchEvent(new Event('beforeprint'))")
+	u.await("document.querySelector('.board > .panels + *').innerText.includes('customer=other, version=<v2>')")
+	// In a grid, that list would be printed over the end of a long table.
+	u.wantText("getComputedStyle(document.querySelector('.board')).display", "block")
+	u.script("dispatchEvent(new Event('afterprint'))")
+
 	u.click("Share")
 	u.write("dialog [name=tokens]", "acme")
 	u.click("Save")
@@ -131,6 +139,25 @@ func TestMarkersOfASharedDashboard(t *testing.T) {
 	u.wantText("document.querySelector('.board').outerHTML.match(/=other|shared with [1-9]/)", "null")
 	u.click("Dashboards")
 	u.await("[...document.querySelectorAll('.boards a')].map((a) => a.textContent).join() === 'ours'")
+}
+
+// TestSavingAChartPreselectsNoSharedDashboard keeps one customer's name from the others.
+func TestSavingAChartPreselectsNoSharedDashboard(t *testing.T) {
+	p := serve(t)
+	u := open(t, p.URL)
+	loadLines(t, p, fmt.Sprintf("load,customer=other value=1 %d", time.Now().Add(-time.Minute).UnixNano()))
+	const chosen = "document.querySelector('[name=dashboard]').value"
+	u.callAPI(http.MethodPut, "/dashboards/usage", `{"charts":[]}`)
+	u.visit("#/explore?metric=load&filter=customer=other")
+	u.click("Save this chart")
+	u.await(chosen + " === 'usage'")
+	u.click("Close")
+
+	u.callAPI(http.MethodPut, "/dashboards/usage", `{"charts":[],"shared_with":["acme"]}`)
+	u.click("Save this chart")
+	u.script("document.querySelector('[name=dashboard]').focus()")
+	u.see("0 panels, shared")
+	u.wantText(chosen, "")
 }
 
 // TestWhoWasTold is on call with the scopes read and silence.
@@ -154,6 +181,8 @@ func TestWhoWasTold(t *testing.T) {
 	u.click("Down")
 	u.await("document.querySelector('.firing-chart .markers button')?.ariaLabel.includes('fired')")
 	u.see("firing Down host=a", "by Kim (token oncall) until")
+	u.script("dispatchEvent(new Event('beforeprint'))")
+	u.see("· times in ")
 }
 
 // serveWithTokens starts a node that has a token file beside the usual token.

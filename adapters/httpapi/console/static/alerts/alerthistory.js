@@ -3,7 +3,7 @@
 // and who was told.
 
 import { now, url } from "../base/api.js";
-import { count, counted, dateTick, duration, milliseconds, units } from "../base/format.js";
+import { count, counted, dateTick, duration, milliseconds, moment, units } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { isTruncation } from "../query/omitted.js";
 import { iso, range, read } from "../query/query.js";
@@ -35,12 +35,14 @@ export function alertHistory(root, parameters, signal) {
   };
   const onZoom = (/** @type {number} */ from, /** @type {number} */ to) => go({ from: iso(from), to: iso(to) });
   const list = el("div", { class: "history" }, el("p", { class: "note" }, "Loading…"));
-  root.append(timeRange(time, go, { more: [] }), list);
+  const period = el("p", { class: "on-paper" });
+  root.append(timeRange(time, go, { more: [] }), period, list);
   const chart = alert && firingChart(list, alert, onZoom, signal);
   const load = async () => {
     if (list.querySelector("details[open]") !== null) return; // somebody is reading it
     try {
       const shown = range(time);
+      update(period, `${moment(shown.from)} – ${moment(shown.to)} · times in ${zoneName()}`);
       const loadAll = () => Promise.all([historyOf(shown, signal), notificationHistory(shown, undefined, signal)]);
       if (chart === undefined) update(list, ...await loadAll());
       else await chart(shown);

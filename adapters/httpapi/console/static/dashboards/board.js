@@ -62,7 +62,7 @@ export class Board {
         el("div", { class: "row wrap board-actions" },
           kiosk, this.report.button, copyButton(() => location.href, "Copy the link"), actions)),
       this.report.root, this.removal, this.controls, this.editor?.bar, this.markers.root, this.enlargement.root,
-      this.omissions, this.grid.root);
+      this.omissions, this.grid.root, this.markers.list);
     this.signal = signal;
     signal.addEventListener("abort", () => {
       this.turn.abort();

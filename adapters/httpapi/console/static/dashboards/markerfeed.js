@@ -37,6 +37,8 @@ async function fetchMarkers(selector, { from, to }, signal) {
 /** MarkerFeed has what the refresher needs of a panel, and is loaded like one. */
 export class MarkerFeed {
   root = el("div", { class: "marker-notes" });
+  /** On paper, this follows the panels. */
+  list = el("div", { class: "marker-list on-paper soft" });
   cost = 1;
   /** @type {Marker[]} */
   markers = [];
@@ -45,7 +47,6 @@ export class MarkerFeed {
   template = {};
   #problems = el("div");
   #age = el("div");
-  #list = el("div", { class: "on-paper soft" });
   #selector = "";
   /** @type {Chosen} */
   #chosen = new Map();
@@ -54,7 +55,7 @@ export class MarkerFeed {
   #selection = "";
 
   constructor() {
-    this.root.append(this.#problems, this.#age, this.#list);
+    this.root.append(this.#problems, this.#age);
   }
 
   /** A dashboard without a selector or without charts sends no query. */
@@ -119,7 +120,7 @@ export class MarkerFeed {
     this.markers = markers;
     for (const { chart } of this.#panels) chart?.setMarkers(markers);
     const earlier = markers.length - printedMax;
-    update(this.#list, earlier > 0 && el("p", {}, `${count(earlier)} earlier markers, and:`),
+    update(this.list, earlier > 0 && el("p", {}, `${count(earlier)} earlier markers, and:`),
       markers.slice(-printedMax).map((marker) => el("p", {}, markerText(marker))));
   }
 }

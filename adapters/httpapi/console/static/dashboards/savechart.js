@@ -14,11 +14,17 @@ export function saveChartButton(chart) {
   return el("button", { type: "button", class: "quiet needs-admin", onclick: () => open(chart()) }, "Save this chart");
 }
 
+const isShared = ({ shared_with: tokens = [] }) => tokens.length > 0;
+
+function choiceOf(dashboard) {
+  const panels = counted(dashboard.charts.length, "panel");
+  return { text: dashboard.name, note: isShared(dashboard) ? `${panels}, shared` : panels };
+}
+
 function open(chart) {
   const title = el("input", { name: "title", value: inWords(chart).slice(0, 300), maxlength: 300 });
   const name = el("input", { name: "dashboard", required: true, maxlength: 100, placeholder: "new or existing" });
-  const choices = savedDashboards()
-    .then((all) => all.map((d) => ({ text: d.name, note: counted(d.charts.length, "panel") })));
+  const dashboards = savedDashboards();
   const onSubmit = async () => {
     const added = { title: title.value.trim(), questions: questionsOf(chart) };
     // The dialog stays open, so Save may be pressed again.
@@ -27,12 +33,15 @@ function open(chart) {
     return ["It is on ", el("a", { href: dashboardAddress(saved.name), onclick: close }, saved.name), "."];
   };
   const { close, fail } = dialog({ title: "Save this chart", action: "Save", onSubmit },
-    el("p", {}, "Dashboards are pages of charts. Everyone who may read all series can see them."),
-    field("Dashboard", complete(name, async () => ({ start: 0, choices: await choices }))), field("Title", title));
+    el("p", {}, "Dashboards are pages of charts. Everyone who may read all series can see them. The tokens that one " +
+      "is shared with can read its titles and queries."),
+    field("Dashboard", complete(name, async () => ({ start: 0, choices: (await dashboards).map(choiceOf) }))),
+    field("Title", title));
+  // A shared dashboard must be chosen on purpose, since the chart may name another customer.
   const preselect = (all) => {
-    if (all.length !== 1 || name.value !== "") return;
-    name.value = all[0].text;
+    if (all.length !== 1 || isShared(all[0]) || name.value !== "") return;
+    name.value = all[0].name;
     name.dispatchEvent(new Event("input")); // closes the list, which has nothing else to offer
   };
-  choices.then(preselect, fail);
+  dashboards.then(preselect, fail);
 }
