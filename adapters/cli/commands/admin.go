@@ -42,7 +42,7 @@ func (c *factory) retention() *cobra.Command {
 			"such as 'debug_*=7d'; the first match applies. Samples that the new policy expires are " +
 			"deleted at once:\n" +
 			"the command shows how many, and prompts for confirmation, as it does before it removes a rule.\n" +
-			"Without a terminal, both need --yes.",
+			"Without a terminal, both need --yes, unless the new policy keeps all that the old one keeps.",
 	}, func(ctx context.Context, s *session) error { return runSetRetention(ctx, s, size) })
 	set.Flags().StringVar(&size, "size", "",
 		"`limit` for the data of each node, such as 100GiB, beyond which the oldest days expire; 0: none; "+
@@ -108,17 +108,18 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	before := policy
 	policy.Size = cmp.Or(size, policy.Size)
 	if len(s.args) > 0 {
-		if err := s.confirmRemovedRules(ctx, policy.Rules, rules); err != nil {
-			return err
-		}
 		policy.Default = s.args[0]
 		policy.Rules = rules
+	}
+	keepsAll := policy.keepsAllOf(before)
+	if err := s.confirmRemovedRules(ctx, before.Rules, policy.Rules, keepsAll); err != nil {
+		return err
 	}
 	body, err := json.Marshal(policy)
 	if err != nil {
 		return err
 	}
-	if err := s.previewRetention(ctx, body, policy.keepsAllOf(before)); err != nil {
+	if err := s.previewRetention(ctx, body, keepsAll); err != nil {
 		return err
 	}
 	_, err = fetchAndPrint(ctx, s, client.Request{Method: http.MethodPut, Path: "/cluster/retention", Body: body},
@@ -145,8 +146,8 @@ func (r retentionResponse) parse() (p metric.RetentionPolicy, err error) {
 }
 
 // confirmRemovedRules names the rules that a new policy omits, and asks for confirmation. The preview does not show
-// them while their samples are still young.
-func (s *session) confirmRemovedRules(ctx context.Context, before, after []retentionRule) error {
+// them while their samples are still young. A script needs none if the new policy keepsAll that the old one keeps.
+func (s *session) confirmRemovedRules(ctx context.Context, before, after []retentionRule, keepsAll bool) error {
 	var removed []string
 	for _, old := range before {
 		if !slices.ContainsFunc(after, func(r retentionRule) bool { return r.Metric == old.Metric }) {
@@ -158,7 +159,11 @@ func (s *session) confirmRemovedRules(ctx context.Context, before, after []reten
 	}
 	s.notef("Warning: this removes %s from the policy. To keep a rule, list it after the period.",
 		strings.Join(removed, " "))
-	return s.confirm(ctx, "Remove "+plural(len(removed), "rule")+"?")
+	prompt := "Remove " + plural(len(removed), "rule") + "?"
+	if keepsAll {
+		return s.confirmIfTerminal(ctx, prompt)
+	}
+	return s.confirm(ctx, prompt)
 }
 
 // previewRetention prints what a new policy would delete at once. If that is anything, or unknown, it asks for
