@@ -78,7 +78,8 @@ func TestCornersOfPrometheusAPI(t *testing.T) {
 	}
 
 	expectData(t, c, "/api/v1/labels", `["__name__"]`)
-	expectData(t, c, "/api/v1/labels", `["__name__"]`, "match[]", "orders", "end", "noon")
+	expectData(t, c, "/api/v1/labels", `["__name__"]`, "match[]", "orders")
+	do(t, c, http.StatusBadRequest, http.MethodGet, "/api/v1/labels?end=noon", "")
 	expectData(t, c, "/api/v1/labels", `[]`, "match[]", "nothing")
 	for first, last := range map[string]string{
 		"-292273086-05-16T16:47:06Z": "292277025-08-18T07:12:54.999999999Z", "-9223309901257974": "9223309901257974",
