@@ -25,7 +25,7 @@ const (
 	hostsShape = "hosts"
 )
 
-// monthTrial is the shape month with one node, the other version and VictoriaMetrics.
+// monthTrial is the shape month with one node, the other version and VictoriaMetrics. -systems can add three nodes.
 type monthTrial struct {
 	trial
 	samples *month.Data
@@ -47,7 +47,7 @@ func measureMonth(ctx context.Context, o options, shape, folder string, out io.W
 		return err
 	}
 	t.peerFlags = []string{"-search.disableCache", "-search.maxQueryDuration=" + queryDurationMax.String()}
-	all := slices.DeleteFunc(starters(o), func(s starter) bool { return s.name == "three" })
+	all := slices.DeleteFunc(starters(o), func(s starter) bool { return s.name == "three" && o.systems == "" })
 	defer func() { err = errors.Join(err, t.stop()) }() //nolint:contextcheck // What was started ends in any case.
 	if err := t.fill(ctx, all); err != nil {
 		return err
@@ -78,8 +78,7 @@ func measureMonth(ctx context.Context, o options, shape, folder string, out io.W
 // generate sets the samples, and returns all queries over them.
 func (t *monthTrial) generate(shape string) (queries []month.Query, err error) {
 	if shape == hostsShape {
-		t.environment = []string{"SHARDS=1"}
-		t.samples, queries = month.ManyHosts(t.seed, cmp.Or(t.span, month.HostsSpan))
+		t.samples, queries = month.ManyHosts(t.seed, cmp.Or(t.span, month.HostsSpan), t.scale)
 		return queries, nil
 	}
 	span := cmp.Or(t.span, month.Span)
@@ -170,8 +169,12 @@ func (t *trial) describeStarts() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		_, _ = fmt.Fprintf(&text, "%s: the start took %.2f CPU-seconds and at most %d MiB\n",
-			s.name, s.cpu().Seconds(), memory.Peak/mebi)
+		disk, err := diskBytes(s.folder)
+		if err != nil {
+			return "", err
+		}
+		_, _ = fmt.Fprintf(&text, "%s: the start took %.2f CPU-seconds and at most %d MiB; %d MiB are on the disk\n",
+			s.name, s.cpu().Seconds(), memory.Peak/mebi, disk/mebi)
 	}
 	return text.String(), nil
 }

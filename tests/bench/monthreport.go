@@ -34,6 +34,7 @@ func (r monthReport) print(out io.Writer) (err error) {
 		if i != r.peer {
 			r.printTable(out, i)
 			r.printSummary(out, i)
+			r.printPanels(out, i)
 		}
 		for _, row := range r.rows {
 			if wrong := row.costs[i].wrong; wrong != nil {
@@ -130,4 +131,37 @@ func (r monthReport) printSummary(out io.Writer, system int) {
 	}
 	summarize("CPU time", repeatedCPU)
 	summarize("CPU time of the first run", firstCPU)
+}
+
+// printPanels writes the median costs of each panel that is run for several selections.
+func (r monthReport) printPanels(out io.Writer, system int) {
+	var names []string
+	rows := map[string][]monthRow{}
+	for _, row := range r.rows {
+		if name := row.query.Panel; name != "" && row.costs[system].valid() {
+			if rows[name] == nil {
+				names = append(names, name)
+			}
+			rows[name] = append(rows[name], row)
+		}
+	}
+	for _, name := range names {
+		median := func(of int, figure func(queryCost) float64) float64 {
+			var all []float64
+			for _, row := range rows[name] {
+				all = append(all, figure(row.costs[of]))
+			}
+			return middle(all)
+		}
+		pair := func(figure func(queryCost) float64) string {
+			own := median(system, figure)
+			if r.peer < 0 {
+				return formatFigure(own)
+			}
+			peer := median(r.peer, figure)
+			return fmt.Sprintf("%.2f (%s / %s)", own/peer, formatFigure(own), formatFigure(peer))
+		}
+		_, _ = fmt.Fprintf(out, "%s, median CPU ms: first run %s, later runs %s\n",
+			name, pair(firstCPU), pair(repeatedCPU))
+	}
 }

@@ -111,20 +111,19 @@ func (t *refreshTrial) measureStats(ctx context.Context) error {
 
 // refreshIncrease loads the year's increase at each refresh. What the nodes write meanwhile bounds their traffic.
 func (t *refreshTrial) refreshIncrease(ctx context.Context) error {
-	const refreshes = 10
-	kinds := append([]string{"first load", "second load"}, slices.Repeat([]string{"refresh"}, refreshes)...)
-	for load, kind := range kinds {
+	const loads = 12
+	for load := range loads {
 		t.turn++
 		before := make([]int64, len(t.systems))
 		for i, s := range t.systems {
 			before[i] = node.ActivityOf(s.pids...).OutputBytes
 		}
-		now := t.incoming.End().Add(-time.Duration(len(kinds)-1-load) * refreshInterval)
-		if err := t.loadDashboard(ctx, month.YearIncrease, now, kind, unvaried); err != nil {
+		now := t.incoming.End().Add(-time.Duration(loads-1-load) * refreshInterval)
+		if err := t.loadDashboard(ctx, month.YearIncrease, now, unvaried, kindsOf(load)...); err != nil {
 			return err
 		}
 		for i, s := range t.systems {
-			if s.cluster != nil && kind == "refresh" {
+			if s.cluster != nil && slices.Contains(kindsOf(load), refreshLoad) {
 				written := node.ActivityOf(s.pids...).OutputBytes - before[i]
 				t.note(month.YearIncrease.Name+", refresh: MB to sockets and files", i, float64(written)/1e6)
 			}
@@ -139,7 +138,7 @@ func (t *refreshTrial) loadStat(ctx context.Context) error {
 		store.Reset()
 	}
 	now := t.incoming.End()
-	if err := t.loadDashboard(ctx, month.YearStat, now.Add(-24*time.Hour), "cold", unvaried); err != nil {
+	if err := t.loadDashboard(ctx, month.YearStat, now.Add(-24*time.Hour), unvaried, "cold"); err != nil {
 		return err
 	}
 	for i, store := range t.stores {
@@ -150,7 +149,7 @@ func (t *refreshTrial) loadStat(ctx context.Context) error {
 			t.note(row+"fetched / needed", i, float64(traffic.Bytes)/float64(traffic.Distinct))
 		}
 	}
-	return t.loadDashboard(ctx, month.YearStat, now, "a day later", unvaried)
+	return t.loadDashboard(ctx, month.YearStat, now, unvaried, "a day later")
 }
 
 // restartCold restarts all systems: nodes without their cached files, and VictoriaMetrics without its cached results.

@@ -35,15 +35,38 @@ func (t *refreshTrial) loadFirst(ctx context.Context) error {
 		if err := t.advance(ctx, refreshInterval); err != nil {
 			return err
 		}
-		if err := t.loadNew(ctx, variantOf); err != nil {
+		if err := t.loadNew(ctx, variantOf, firstLoad); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *refreshTrial) loadNew(ctx context.Context, vary variation) error {
-	return t.systems[0].withoutReuse(ctx, func() error { return t.loadDashboards(ctx, "first load", vary) })
+func (t *refreshTrial) loadNew(ctx context.Context, vary variation, kinds ...loadKind) error {
+	return t.systems[0].withoutReuse(ctx, func() error { return t.loadDashboards(ctx, vary, kinds...) })
+}
+
+// loadKind names the row for which a load counts.
+type loadKind string
+
+const (
+	firstLoad     loadKind = "first load"
+	firstTenLoads loadKind = "first ten loads" // their sum, while other rows are means
+	refreshLoad   loadKind = "refresh"
+)
+
+// kindsOf returns the rows for a load of a repeated query, counted from 0. The second is no refresh yet: a node keeps
+// some results only once their query has been repeated.
+func kindsOf(load int) []loadKind {
+	switch {
+	case load == 0:
+		return []loadKind{firstLoad, firstTenLoads}
+	case load == 1:
+		return []loadKind{firstTenLoads}
+	case load < 10:
+		return []loadKind{refreshLoad, firstTenLoads}
+	}
+	return []loadKind{refreshLoad}
 }
 
 // refresh opens the dashboards, and loads them again after each scrape. The nodes flush once on the way.
@@ -68,13 +91,10 @@ func (t *refreshTrial) refresh(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		switch load {
-		case 0:
-			err = t.loadNew(ctx, unvaried)
-		case 1: // A node keeps some results only once their query has been repeated.
-			err = t.loadDashboards(ctx, "second load", unvaried)
-		default:
-			err = t.loadDashboards(ctx, "refresh", unvaried)
+		if load == 0 {
+			err = t.loadNew(ctx, unvaried, kindsOf(load)...)
+		} else {
+			err = t.loadDashboards(ctx, unvaried, kindsOf(load)...)
 		}
 		if err != nil {
 			return err
@@ -88,10 +108,10 @@ func (t *refreshTrial) refresh(ctx context.Context) error {
 
 // loadDashboards measures each dashboard on each system, and compares their results. The systems take turns to begin,
 // because the first one may still be busy with the last write.
-func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary variation) error {
+func (t *refreshTrial) loadDashboards(ctx context.Context, vary variation, kinds ...loadKind) error {
 	t.turn++
 	for _, d := range t.dashboards {
-		if err := t.loadDashboard(ctx, d, t.incoming.End(), kind, vary); err != nil {
+		if err := t.loadDashboard(ctx, d, t.incoming.End(), vary, kinds...); err != nil {
 			return err
 		}
 	}
@@ -99,7 +119,7 @@ func (t *refreshTrial) loadDashboards(ctx context.Context, kind string, vary var
 }
 
 func (t *refreshTrial) loadDashboard(
-	ctx context.Context, d month.Dashboard, now time.Time, kind string, vary variation,
+	ctx context.Context, d month.Dashboard, now time.Time, vary variation, kinds ...loadKind,
 ) error {
 	results := make([][]month.Result, len(t.systems))
 	for k := range t.systems {
@@ -109,7 +129,14 @@ func (t *refreshTrial) loadDashboard(
 			return fmt.Errorf("%s of %s: %w", d.Name, t.systems[i].name, err)
 		}
 		results[i] = got
-		t.note(d.Name+", "+kind+": CPU ms", i, float64(cpu)/milliseconds)
+		for _, kind := range kinds {
+			row := d.Name + ", " + string(kind) + ": CPU ms"
+			if sum := t.measured[row]; kind == firstTenLoads && sum != nil && sum[i] != nil {
+				sum[i][0] += float64(cpu) / milliseconds
+			} else {
+				t.note(row, i, float64(cpu)/milliseconds)
+			}
+		}
 	}
 	for i, s := range t.systems {
 		tolerance := month.Exact
@@ -117,7 +144,7 @@ func (t *refreshTrial) loadDashboard(
 			tolerance = d.OfPeer
 		}
 		if err := comparePanels(results[i], results[0], tolerance); err != nil {
-			t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kind, s.name, err))
+			t.wrong = errors.Join(t.wrong, fmt.Errorf("%s, %s of %s: %w", d.Name, kinds[0], s.name, err))
 		}
 	}
 	return nil

@@ -150,10 +150,11 @@ func (s *system) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// awaitIdleAfterStart also waits for a node to warm its cache. That begins a second after the start, and until then the
-// node seems idle.
+// awaitIdleAfterStart also waits for the background work that follows a start, such as warming a node's cache. It has
+// pauses, in which the node seems idle.
 func (s *system) awaitIdleAfterStart(ctx context.Context) error {
-	if err := fleet.Pause(ctx, time.Second); err != nil {
+	const backgroundSpan = 12 * time.Second
+	if err := fleet.Pause(ctx, backgroundSpan); err != nil {
 		return err
 	}
 	return s.awaitIdle(ctx)

@@ -6,8 +6,7 @@ import (
 )
 
 const (
-	// HostsSpan is the time that the samples of ManyHosts usually cover: 173 million samples in 65,500 series. That is
-	// as many series as one of eight shards has if each host exports a thousand.
+	// HostsSpan is the time that the samples of ManyHosts usually cover: 173 million samples in 65,500 series.
 	HostsSpan = 11 * time.Hour
 
 	manyHosts = 500
@@ -20,14 +19,14 @@ var hostPanels = []struct{ name, expr string }{
 	{"one-series", `rate(node_cpu_seconds_total{instance="node-1%02d:9100",cpu="3",mode="user"}[5m])`},
 	{"one-host", `sum by (mode) (rate(node_cpu_seconds_total{instance="node-2%02d:9100"}[5m]))`},
 	{"one-mode", `avg(rate(node_cpu_seconds_total{instance="node-3%02d:9100",mode="idle"}[5m]))`},
-	{"scattered-series", `rate(node_cpu_seconds_total{instance=~"node-.%02d:9100",cpu="1",mode="system"}[5m])`},
-	{"scattered-hosts", `sum by (instance) (rate(node_cpu_seconds_total{instance=~"node-.%02d:9100"}[5m]))`},
+	{"scattered-series", `rate(node_cpu_seconds_total{instance=~"node-[1-4]%02d:9100",cpu="1",mode="system"}[5m])`},
+	{"scattered-hosts", `sum by (instance) (rate(node_cpu_seconds_total{instance=~"node-[1-4]%02d:9100"}[5m]))`},
 }
 
-// ManyHosts returns the data of 500 hosts, and queries for few of them.
-func ManyHosts(seed uint64, span time.Duration) (*Data, []Query) {
+// ManyHosts returns the data of 500 hosts times a scale of at least 1, and queries for few of them.
+func ManyHosts(seed uint64, span time.Duration, scale float64) (*Data, []Query) {
 	d := newData(seed, span, End)
-	for host := range manyHosts {
+	for host := range int(manyHosts * max(1, scale)) {
 		d.addHost(host)
 	}
 	var queries []Query
@@ -35,7 +34,7 @@ func ManyHosts(seed uint64, span time.Duration) (*Data, []Query) {
 		for k := range hostsQueried {
 			expr := fmt.Sprintf(panel.expr, k*100/hostsQueried+i)
 			q := d.promQL(fmt.Sprintf("%s-%d", panel.name, k+1), expr, time.Minute)
-			q.OfDashboard = true
+			q.OfDashboard, q.Panel = true, panel.name
 			queries = append(queries, q)
 		}
 	}

@@ -20,6 +20,8 @@ type Query struct {
 	PromQL bool
 	// OfDashboard says that it is a small panel: one of many that take milliseconds each.
 	OfDashboard bool
+	// Panel is set if several queries differ only in their selection.
+	Panel string
 	// SameAs is the name of an earlier query that has the same result, and that this one is compared with.
 	SameAs string
 	// Parse reads the body of a response.
