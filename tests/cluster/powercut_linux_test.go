@@ -41,7 +41,8 @@ func testPowerCuts(t *testing.T, nodes int) {
 	for i := range volumes {
 		volumes[i] = newVolume(t) // before the fleet, whose nodes must end first
 	}
-	f := prepare(t, nodes-1, fmt.Sprint("SHARDS=", shards), "RAFTMETRICS_TEST_SEAL_BYTES=4096")
+	f := prepare(t, nodes-1, fmt.Sprint("SHARDS=", shards), "RAFTMETRICS_TEST_SEAL_BYTES=4096",
+		"QUERY_CACHE_MEMORY_LIMIT=16KiB") // Recent chunks spill to files.
 	for i, n := range f.Nodes {
 		n.Dir = filepath.Join(volumes[i].path, "data")
 	}

@@ -26,6 +26,7 @@ var (
 	list        = flag.Bool("points", false, "print the names of the points instead of trying them")
 	depth       = flag.Int("depth", 1, "how many calls of each operation fail once, each in a run of its own")
 	shards      = flag.Int("shards", 1, "the number of shards")
+	cache       = flag.String("cache", "0", "QUERY_CACHE_MEMORY_LIMIT; with 4KiB, recent chunks spill to files")
 	clusters    = flag.Int("clusters", 1, "how many points of a phase run side by side")
 	patience    = flag.Duration("patience", 90*time.Second, "how long nodes may take to work again")
 	ignoreSyncs = flag.String("ignore-syncs", "", "a kind of file whose fsyncs have no effect")

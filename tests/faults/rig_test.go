@@ -56,7 +56,7 @@ func newRig(ctx context.Context, root string, nodes int, options ...string) (*ri
 		Binary: nodetest.Binary(), Folder: root, Workers: nodes - 1, Direct: true, Host: ownHost(),
 		// Without a cache every query reads the file, and without a retained log an absent node needs a snapshot.
 		Environment: append([]string{
-			"SHARDS=" + strconv.Itoa(*shards), "QUERY_CACHE_MEMORY_LIMIT=0", "RAFT_LOG_RETENTION_LIMIT=0",
+			"SHARDS=" + strconv.Itoa(*shards), "QUERY_CACHE_MEMORY_LIMIT=" + *cache, "RAFT_LOG_RETENTION_LIMIT=0",
 		}, options...),
 	})
 	if err != nil {

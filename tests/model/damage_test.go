@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -34,6 +35,28 @@ func damageShard(w *world, n *fleet.Node) fault {
 
 func damageSealed(w *world, n *fleet.Node) fault {
 	return w.damage(n, pick(w, w.flipBit, w.flipBit, w.zeroEnd, w.cutEnd), "shards/*/*.sealed")
+}
+
+// damageChunks changes a file of the query cache under a running node. No result may change.
+func (w *world) damageChunks() error {
+	paths, err := filepath.Glob(filepath.Join(pick(w, w.Nodes...).Dir, "duckdb-temp", "chunks", "[0-9]*"))
+	must(w.t, err)
+	if len(paths) == 0 {
+		return errSkip
+	}
+	file, err := os.OpenFile(pick(w, paths...), os.O_RDWR, 0)
+	if err != nil { // The node has just removed it.
+		return errSkip
+	}
+	defer file.Close()
+	content, err := io.ReadAll(file)
+	if err != nil || len(content) == 0 {
+		return errSkip
+	}
+	if _, err := file.WriteAt(pick(w, w.flipBit, w.zeroEnd)(content), 0); err != nil { // The disk has a fault, too.
+		return errSkip
+	}
+	return nil
 }
 
 // awaitScrubbed waits until no replica has a damaged sealed file. A verification does not read those, but a scrub does.

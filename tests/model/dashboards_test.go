@@ -46,7 +46,8 @@ func (w *world) shareDashboard() error {
 	path := fmt.Sprint("/dashboards/shared", w.serial)
 	const settings = `"markers":"deploy","shared_with":["acme"]`
 	err := w.change(local, call(http.MethodPut, path, `{"charts":[],`+settings+"}"))
-	if err != nil && (strings.Contains(err.Error(), "upgrade_needed") || strings.Contains(err.Error(), "invalid_json")) {
+	if err != nil &&
+		(strings.Contains(err.Error(), "upgrade_needed") || strings.Contains(err.Error(), "invalid_json")) {
 		return errSkip // the upgrade has not ended
 	}
 	if err != nil {

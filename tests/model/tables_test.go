@@ -29,6 +29,7 @@ var features = []feature{
 	{"sending", 60, nil}, // with scrape
 	{"flushes", 30, []string{"FLUSH_EVERY=20s"}},
 	{"seals", 50, []string{"FLUSH_EVERY=5s", "RAFTMETRICS_TEST_SEAL_BYTES=1024", "RAFTMETRICS_TEST_SCRUB_PERIOD=10s"}},
+	{"small-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=16KiB"}}, // which spills, unless no-cache follows
 	{"no-cache", 40, []string{"QUERY_CACHE_MEMORY_LIMIT=0"}},
 	{"no-pushdown", 20, []string{"PROMQL_PUSHDOWN=false"}},
 	{"must-reuse", 0, nil},   // for scripts: the step reuse fails if no panel has enough samples
@@ -130,6 +131,7 @@ var faults = []row{
 	{name: "disk-fails-flushes", weight: 0.4, needs: "cluster", do: (*world).failFlushes},
 	{name: "shard-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageShard)},
 	{name: "sealed-damaged", weight: 0.6, needs: "cluster seals", do: onFiles(damageSealed)},
+	{name: "chunks-damaged", weight: 0.6, needs: "small-cache", do: (*world).damageChunks},
 	{name: "log-damaged", weight: 0.4, needs: "cluster", do: onFiles(damageLog)},
 	{name: "record-damaged", weight: 0.3, do: onFiles(damageRecord)},
 	{name: "directory-replaced", weight: 0.2, do: (*world).replaceDirectory},

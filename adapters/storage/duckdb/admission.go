@@ -167,7 +167,7 @@ func (s *Store) AdmitToReserve(ctx context.Context, bytes int) error {
 }
 
 func (s *Store) admit(ctx context.Context, bytes int, freeBytesMin int64) error {
-	free, err := s.options.Disk.FreeBytes()
+	free, err := s.spill.FreeBytes()
 	if err != nil {
 		return err
 	}

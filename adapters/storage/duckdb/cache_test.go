@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"reflect"
 	"testing"
 
@@ -116,6 +117,7 @@ func refills(t *testing.T, now int64, others ...int64) {
 type twins struct {
 	random *rand.Rand
 	stores [2]*duckdb.Store
+	nodes  [2]*node
 	index  uint64
 	specs  []aggregate.QuerySpec
 	dense  bool // samples are dense enough for minute rollups
@@ -125,7 +127,8 @@ func newTwins(t *testing.T, seed uint64, bytes int64) *twins {
 	t.Helper()
 	p := &twins{random: rand.New(rand.NewPCG(seed, 7))}
 	for i, bytes := range []int64{bytes, -1} {
-		p.stores[i] = start(t, newNode(t, duckdb.Options{CacheBytesMax: bytes}))
+		p.nodes[i] = newNode(t, duckdb.Options{CacheBytesMax: bytes})
+		p.stores[i] = start(t, p.nodes[i])
 		open(t, p.stores[i], 0)
 	}
 	for m := range 2 {
@@ -185,11 +188,7 @@ func (p *twins) step(t *testing.T) {
 		c := p.columns()
 		p.each(t, func(s *duckdb.Store) error { return s.Append(t.Context(), 0, c) })
 	case 2:
-		p.each(t, func(s *duckdb.Store) error {
-			s.Cut(0, outbound.AppliedState{Index: p.index})
-			_, err := s.Flush(t.Context(), 0)
-			return err
-		})
+		p.flush(t)
 	case 3:
 		if p.random.IntN(4) == 0 {
 			p.remove(t)
@@ -214,6 +213,52 @@ func (p *twins) step(t *testing.T) {
 		p.compareSamples(t)
 	default:
 		p.compare(t, p.specs[p.random.IntN(len(p.specs))])
+	}
+}
+
+// TestSpilledResultsMatchUncached is TestCachedResultsMatchUncached with recent chunks that are mostly in files, which
+// are kept across restarts, and damaged.
+func TestSpilledResultsMatchUncached(t *testing.T) {
+	t.Parallel()
+	p := newTwins(t, testseed.Get(t), 128<<10)
+	withFiles := 0
+	for round := range testseed.Cases(t, 25) {
+		p.dense = round%5 == 4
+		for range 1 + p.random.IntN(3) {
+			c := p.columns()
+			c.Rule = outbound.Columns{}.Rule // A replaced sample would discard the recent chunks.
+			p.each(t, func(s *duckdb.Store) error { return s.Append(t.Context(), 0, c) })
+		}
+		p.flush(t)
+		if p.random.IntN(4) == 0 {
+			for i, n := range p.nodes {
+				stop(t, n)
+				p.stores[i] = start(t, n)
+				open(t, p.stores[i], 0)
+			}
+		}
+		files, err := filepath.Glob(filepath.Join(spillFolder(p.nodes[0].options.Directory), "0-*"))
+		must(t, err)
+		if len(files) > 0 {
+			withFiles++
+			if p.random.IntN(8) == 0 {
+				flipMiddleOf(t, files[p.random.IntN(len(files))])
+			}
+		}
+		for range 10 {
+			p.step(t)
+		}
+	}
+	if withFiles == 0 {
+		t.Error("no chunks were in files")
+	}
+}
+
+func (p *twins) flush(t *testing.T) {
+	t.Helper()
+	p.index++
+	for _, s := range p.stores {
+		cutAndFlush(t, s, p.index)
 	}
 }
 

@@ -67,6 +67,7 @@ func (s *Store) remove(ctx context.Context, id shard.ID, dispose func(folder.Dir
 		delete(s.mu.shards, id)
 	}()
 	s.snapshots.ReleaseAll(id)
+	s.spill.RemoveOthers(id)
 	if r != nil {
 		s.retire(r, w)
 		if err := s.detachFile(r); err != nil {

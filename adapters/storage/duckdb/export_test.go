@@ -103,7 +103,7 @@ func (s *Store) RefillAt(ctx context.Context, id shard.ID, now int64) error {
 	}
 	s.options.now = func() int64 { return now }
 	return r.head.With(ctx, session.Flushes, func(ctx context.Context, l session.Lease) error {
-		s.loadRecent(ctx, l, r, r.table.Durable(), s.recentBudget(r, 1))
+		s.loadRecent(ctx, l, r, r.table.Durable(), s.recentLimits(r, 1))
 		return nil
 	})
 }
@@ -114,10 +114,13 @@ func (s *Store) Forget() {
 	s.ForgetRecent()
 }
 
+// ForgetBlocks empties the cache, except for the recent chunks.
+func (s *Store) ForgetBlocks() { s.reader.ClearCache() }
+
 // ForgetRecent drops the newest chunks of all files from memory.
 func (s *Store) ForgetRecent() {
 	for _, r := range s.open() {
-		r.recent.Store(nil)
+		s.setRecent(r, nil)
 	}
 }
 

@@ -80,7 +80,9 @@ func (s *Store) loader(r *replica, applied *outbound.AppliedState) head.Loader {
 		if err := r.loadCatalog(ctx, l.Conn, state); err != nil {
 			return err
 		}
-		s.loadRecent(ctx, l, r, state.Generation, s.recentBudget(r, shardsExpected))
+		if !s.adoptKept(r, state) {
+			s.loadRecent(ctx, l, r, state.Generation, s.recentLimits(r, shardsExpected))
+		}
 		*applied = state.AppliedState
 		return nil
 	}

@@ -17,6 +17,8 @@ import (
 const (
 	// The newest chunks of the files get 1/recentDivisor of the cache's memory.
 	recentDivisor = 4
+	// Their files may take spillFactor times as much disk space.
+	spillFactor = 8
 	// If the budget allows, the chunks of the last recentSpan are loaded. If no warming follows, so are older ones up
 	// to recentBytesMin per file, but none from the time of evicted series.
 	recentSpan     = 2 * shardfile.HourMicros
@@ -35,47 +37,59 @@ func (s *Store) newReader() *read.Reader {
 }
 
 // Recent implements read.Shard.
-func (r *replica) Recent() *cache.Recent { return r.recent.Load() }
+func (r *replica) Recent() *cache.Recent { return r.recent.Load().Intact() }
 
-// recentBytes returns the memory used by the recent chunks of all open shards except but, and the number of those
-// shards.
-func (s *Store) recentBytes(but *replica) (bytes, shards int64) {
+// setRecent replaces the recent chunks of r, and removes the files that they do not use. recent may be nil.
+func (s *Store) setRecent(r *replica, recent *cache.Recent) {
+	r.recent.Store(recent)
+	s.spill.RemoveOthers(r.id, recent.Files()...)
+}
+
+// recentBytes returns the memory and the disk space used by the recent chunks of all open shards except but, and the
+// number of those shards.
+func (s *Store) recentBytes(but *replica) (memory, disk, shards int64) {
 	for _, r := range s.open() {
-		if r == but {
-			continue
-		}
-		shards++
-		if recent := r.Recent(); recent != nil {
-			bytes += recent.Bytes
+		if r != but {
+			recent := r.Recent()
+			memory, disk, shards = memory+recent.MemoryBytes(), disk+recent.DiskBytes(), shards+1
 		}
 	}
-	return bytes, shards
+	return memory, disk, shards
 }
 
-// recentBudget returns the memory available for the recent chunks of r, assuming that at least the given number of
+// recentLimits returns the space available for the recent chunks of r, assuming that at least the given number of
 // shards share it.
-func (s *Store) recentBudget(r *replica, shards int64) int64 {
-	all := s.options.CacheBytesMax / recentDivisor
-	used, others := s.recentBytes(r)
-	return min(all/max(shards, others+1), all-used)
+func (s *Store) recentLimits(r *replica, shards int64) cache.Limits {
+	memory := s.options.CacheBytesMax / recentDivisor
+	disk := spillFactor * memory
+	memoryUsed, diskUsed, others := s.recentBytes(r)
+	shards = max(shards, others+1)
+	return cache.Limits{
+		Shard: r.id, Folder: s.spill, Cutoffs: *r.cutoffs.Load(),
+		MemoryBytes: min(memory/shards, memory-memoryUsed),
+		DiskBytes:   max(0, min(disk/shards, disk-diskUsed, r.Recent().DiskBytes()+min(disk, s.spill.Room()/shards))),
+	}
 }
 
-// loadRecent copies the newest chunks of the file of r, up to the given generation, into memory. Queries for them then
-// need no SQL statement, which would dominate the cost of a typical query. It extends the cached chunks, and starts
-// over if they are outdated or exceed the budget. Nothing else may write to the file during the call. After an error,
+// loadRecent copies the newest chunks of the file of r, up to the given generation. Queries for them then need no SQL
+// statement, which would dominate the cost of a typical query. It extends the cached chunks, and starts over if they
+// are outdated or too few of them would remain. Nothing else may write to the file during the call. After an error,
 // queries read the file and report the error themselves.
-func (s *Store) loadRecent(ctx context.Context, l session.Lease, r *replica, generation uint64, budget int64) {
-	changes := r.head.Changes()
+func (s *Store) loadRecent(ctx context.Context, l session.Lease, r *replica, generation uint64, limits cache.Limits) {
+	changes, budget := r.head.Changes(), limits.MemoryBytes
 	if old := r.Recent(); old != nil && old.Changes == changes {
-		if extended := r.extendRecent(ctx, l, *old, generation, budget); extended != nil {
-			r.recent.Store(extended)
+		limits.FromMax = max(old.From, r.startOfLast(budget/4))
+		if extended := r.extendRecent(ctx, l, *old, generation, limits); extended != nil {
+			s.setRecent(r, extended)
 			return
 		}
 	}
+	limits.DiskBytes = 0                                       // A start or a flush waits for this load.
 	unsealed := r.Extent().NewestSealedBy(s.options.now()) + 1 // A sealed run is a whole day, which would all be read.
 	since := func(from int64) *cache.Recent {
 		empty := cache.Recent{Version: cache.Version{Changes: changes}, From: max(from, unsealed)}
-		return r.extendRecent(ctx, l, empty, generation, budget)
+		limits.FromMax = empty.From
+		return r.extendRecent(ctx, l, empty, generation, limits)
 	}
 	var kept *cache.Recent
 	if budget > 0 {
@@ -89,14 +103,14 @@ func (s *Store) loadRecent(ctx context.Context, l session.Lease, r *replica, gen
 		// Short chunks take more than estimated.
 		kept = since(r.startOfLast(budget / divisor))
 	}
-	r.recent.Store(kept)
+	s.setRecent(r, kept)
 	r.warming.due.Store(kept != nil && kept.From > r.Extent().All.From)
 }
 
 // extendRecent returns old with the chunks of the later generations up to the given one, or nil if they exceed the
-// budget or cannot be read.
+// limits or cannot be read.
 func (r *replica) extendRecent(
-	ctx context.Context, l session.Lease, old cache.Recent, generation uint64, budget int64,
+	ctx context.Context, l session.Lease, old cache.Recent, generation uint64, limits cache.Limits,
 ) *cache.Recent {
 	runs := shardfile.RunsIn(r.head.Runs(), metric.Interval{From: old.From, To: math.MaxInt64}, int64(generation))
 	runs = slices.DeleteFunc(runs, func(x shardfile.Run) bool { return x.Gen <= int64(old.Generation) })
@@ -110,7 +124,7 @@ func (r *replica) extendRecent(
 		Stream:  l.Stream,
 		Sealed:  r.sealed.readerBeside(l),
 	}
-	extended, err := old.With(ctx, source, generation, budget)
+	extended, err := old.With(ctx, source, generation, limits)
 	if failure.IsIO(err) {
 		r.head.Invalidate()
 	}

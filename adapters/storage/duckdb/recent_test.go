@@ -133,7 +133,12 @@ func TestCacheIsWarmedAfterAStart(t *testing.T) {
 	s.flush()
 	check(sealedDays-1, 2*daySamples, true)
 
-	s.node.options.CacheBytesMax /= 2
+	s.node.options.CacheBytesMax /= 2 // The oldest days are spilled.
+	s.restart()
+	s.compact()
+	check(0, daySamples, true)
+
+	s.node.options.CacheBytesMax /= 8
 	s.restart()
 	s.compact()
 	check(0, daySamples, false)

@@ -12,23 +12,31 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 )
 
-// warmInterval bounds the cost of warming for a shard whose flushes keep discarding its recent chunks.
-const warmInterval = 10 * time.Minute
+// After warming, a shard waits warmInterval, or warmPauseFactor times as long as it took. That bounds the cost for one
+// whose flushes keep discarding its recent chunks.
+const (
+	warmInterval    = 10 * time.Minute
+	warmPauseFactor = 500
+)
 
 // warming schedules warmRecent for a shard. A start or a flush waits for loadRecent, which therefore reads little.
 type warming struct {
-	due  atomic.Bool               // loadRecent has started over, and has omitted older chunks
-	last atomic.Pointer[time.Time] // nil before the first time
+	due  atomic.Bool               // the recent chunks lack older ones, or are all in files
+	next atomic.Pointer[time.Time] // the earliest time; nil before the first
 }
 
 func (w *warming) isDue() bool { return w.due.Load() && w.isAllowed() }
 
 func (w *warming) isAllowed() bool {
-	last := w.last.Load()
-	return last == nil || time.Since(*last) >= warmInterval
+	next := w.next.Load()
+	return next == nil || !time.Now().Before(*next)
 }
 
-// warmRecent reloads the recent chunks of r from as far back as its budget allows. If that fails they stay as they are,
+func (w *warming) finish(began time.Time) {
+	w.next.Store(new(time.Now().Add(max(warmInterval, warmPauseFactor*time.Since(began)))))
+}
+
+// warmRecent reloads the recent chunks of r from as far back as its limits allow. If that fails, those in memory stay,
 // and a query that needs the file reports the error.
 func (s *Store) warmRecent(ctx context.Context, r *replica) {
 	w, err := r.head.Lock()
@@ -37,23 +45,32 @@ func (s *Store) warmRecent(ctx context.Context, r *replica) {
 	}
 	defer w.Unlock()
 	r.warming.due.Store(false)
-	r.warming.last.Store(new(time.Now()))
+	defer r.warming.finish(time.Now())
 	old := r.Recent()
 	if old == nil || old.Changes != r.head.Changes() {
 		return
 	}
-	budget := s.recentBudget(r, shardsExpected)
+	limits := s.recentLimits(r, shardsExpected)
+	old = old.Unspilled(limits)
+	s.setRecent(r, old)
+	if old.DiskBytes() > limits.DiskBytes/2 { // A stop has kept them, and a reload would add little.
+		return
+	}
+	budget := limits.MemoryBytes + limits.DiskBytes
+	limits.FromMax = old.From
 	_ = r.head.With(ctx, session.Compactions, func(ctx context.Context, l session.Lease) error {
-		// The rest of the budget is for later flushes. Short chunks take more than estimated.
+		// Short chunks take more than estimated.
 		for _, bytes := range []int64{budget * 7 / 8, budget / 2} {
 			empty := cache.Recent{Version: cache.Version{Changes: old.Changes}, From: r.startOfWarm(bytes)}
 			if empty.From >= old.From {
 				break
 			}
-			if warm := r.extendRecent(ctx, l, empty, old.Generation, budget); warm != nil {
-				r.recent.Store(warm)
+			s.setRecent(r, old.InMemory())
+			if warm := r.extendRecent(ctx, l, empty, old.Generation, limits); warm != nil {
+				s.setRecent(r, warm)
 				break
 			}
+			s.setRecent(r, old.InMemory())
 		}
 		return nil
 	})

@@ -189,7 +189,7 @@ func sumFile(ctx context.Context, path string) (sum [sha256.Size]byte, bytes int
 
 // checkDiskSpace returns an error if writing the given number of bytes would leave less than DiskFreeBytesMin free.
 func (s *Store) checkDiskSpace(bytes int64) error {
-	free, err := s.options.Disk.FreeBytes()
+	free, err := s.spill.FreeBytesFor(bytes)
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ import (
 // The layout of the data directory:
 //
 //	duckdb-temp/          temporary files of DuckDB; emptied at the start
+//	duckdb-temp/chunks/   files of recent chunks, a cache; package spill decides which survive a start
 //	shards/<n>/CURRENT    the pointer: the valid generation of the shard's file
 //	shards/<n>/<g>.duckdb the file of generation g
 //	shards/<n>/<g>.duckdb.undo    exists during a write: the blocks that its checkpoint may tear

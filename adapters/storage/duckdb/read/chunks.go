@@ -8,11 +8,13 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/cache"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/spill"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// isRecent reports whether the chunks of a span are in memory.
+// isRecent reports whether the chunks of a span need no statement. This package says that they are in memory, even
+// if the cache has spilled them to its files.
 func (p *selection) isRecent(s metric.Interval) bool {
 	return p.recent.Has(cache.Version{Generation: p.durable, Changes: p.since.Changes}, s.From)
 }
@@ -121,9 +123,13 @@ func (p *selection) eachRecent(
 func (p *selection) eachRecentOf(
 	id catalog.SeriesID, span metric.Interval, f *foundChunk, use func(*foundChunk) error,
 ) error {
-	return p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
+	err := p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
 		return f.emit(span, use)
 	})
+	if err != nil && errors.Is(err, spill.ErrLost) {
+		return ErrRewritten
+	}
+	return err
 }
 
 // summary describes the samples of the chunk in its narrowed span.

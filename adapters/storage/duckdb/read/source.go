@@ -29,6 +29,9 @@ func newSource(w watched, q aggregate.Query, view *memtable.View) source {
 	src := source{
 		watched: w, query: q, view: view, extent: w.shard.Extent(), durable: view.Durable(), recent: w.shard.Recent(),
 	}
+	if w.isHeld {
+		src.recent = src.recent.InMemory() // The loss of a file would take another attempt.
+	}
 	id, known := view.Metric()
 	src.metric = id
 	if known {
@@ -39,8 +42,9 @@ func newSource(w watched, q aggregate.Query, view *memtable.View) source {
 
 // watched is a shard, and the state of its file's rows from before the first view.
 type watched struct {
-	shard Shard
-	since Rows
+	shard  Shard
+	since  Rows
+	isHeld bool // no rows are removed, because this is the last attempt
 }
 
 type watchedShards []watched
@@ -50,7 +54,7 @@ func watch(shards []Shard, hold bool) (all watchedShards, release func()) {
 	all = make(watchedShards, len(shards))
 	releases := make([]func(), len(shards))
 	for i, of := range shards {
-		all[i].shard = of
+		all[i].shard, all[i].isHeld = of, hold
 		all[i].since, releases[i] = of.Watch(hold)
 	}
 	return all, func() {

@@ -2,6 +2,7 @@ package shardfile
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
@@ -62,6 +63,19 @@ func (p *Chunk) SetData(data []byte) error {
 	}
 	p.Interval, p.Count, p.Data = metric.Interval{From: h.First, To: h.Last}, h.Count, data
 	return nil
+}
+
+// AppendWithOrder appends the chunk's generation and row, as uvarints, and its data.
+func (p *Chunk) AppendWithOrder(to []byte) []byte {
+	return append(binary.AppendUvarint(binary.AppendUvarint(to, uint64(p.Gen)), uint64(p.Row)), p.Data...)
+}
+
+// SetWithOrder sets p to a chunk of a series that AppendWithOrder has written.
+func (p *Chunk) SetWithOrder(of int64, encoded []byte) error {
+	gen, n := binary.Uvarint(encoded)
+	row, m := binary.Uvarint(encoded[n:])
+	*p = Chunk{Of: of, Gen: int64(gen), Row: int64(row)}
+	return p.SetData(encoded[n+m:])
 }
 
 // Samples returns the samples in the chunk's span, in the memory of scratch.
