@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -29,7 +30,51 @@ func (d *differential) readAny(r *rapid.T) {
 	}
 	d.checkSamples(selectors, samples, ids...)
 	if len(samples) > 0 {
+		d.checkSlots(r, samples, ids)
 		d.checkPushdown(r, selectors, samples[rapid.IntRange(0, len(samples)-1).Draw(r, "around")].at, ids)
+	}
+}
+
+// checkSlots reads slots that have a sample, or just miss it.
+func (d *differential) checkSlots(r *rapid.T, samples []sample, shards []shard.ID) {
+	want := map[rawdata.Slot][]string{}
+	for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(samples)-1), 1, 8).Draw(r, "slots") {
+		from := metric.Timestamp(samples[i].at - rapid.SampledFrom([]int64{-1, 0, 500, 999, 1000}).Draw(r, "offset"))
+		if from >= metric.TimestampMin && from <= metric.TimestampMax-metric.Millisecond {
+			want[rawdata.SlotOf(samples[i].series, from)] = nil
+		}
+	}
+	slots := slices.Collect(maps.Keys(want))
+	describe := func(at int64, value float64) string { return fmt.Sprintf("%d=%x", at, math.Float64bits(value)) }
+	for _, e := range slices.SortedStableFunc(slices.Values(samples), func(a, b sample) int {
+		return cmp.Compare(a.at, b.at)
+	}) {
+		for _, s := range slots {
+			if e.at >= int64(s.From) && e.at < int64(s.From+metric.Millisecond) && s.Key == e.series.Key() {
+				want[s] = append(want[s], describe(e.at, e.value))
+			}
+		}
+	}
+	got := map[rawdata.Slot][]string{}
+	if err := (rawdata.SlotReader{
+		Read: func(q rawdata.Query) (rawdata.Result, func(), error) {
+			result, err := d.store.ReadSamples(d.ctx, shards, q)
+			return result, func() {}, err
+		},
+		Visit: func(s rawdata.Slot, columns []rawdata.Column) {
+			for _, c := range columns {
+				for k, value := range c.Values() {
+					got[s] = append(got[s], describe(c.At(k), value))
+				}
+			}
+		},
+	}).ReadAll(slots); err != nil {
+		d.Fatalf("read slots: %v", err)
+	}
+	for _, s := range slots {
+		if !slices.Equal(got[s], want[s]) {
+			d.Fatalf("slot %v has %v, want %v", s, got[s], want[s])
+		}
 	}
 }
 

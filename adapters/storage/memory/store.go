@@ -366,7 +366,7 @@ func (s *Store) ReadSamples(ctx context.Context, shards []shard.ID, q rawdata.Qu
 			if err != nil {
 				return nil, err
 			}
-			view, err := table.View(ctx, query, memtable.Needs{Keys: selector.Keys})
+			view, err := table.View(ctx, query, memtable.Needs{Keys: selector.Keys, Slots: selector.Slots})
 			if err != nil {
 				return nil, fmt.Errorf("read shard %d: %w", id, err)
 			}

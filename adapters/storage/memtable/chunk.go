@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 const (
@@ -76,14 +78,14 @@ func (c *column) encodeTail() (grown int64) {
 }
 
 // decode yields the encoded samples chunk by chunk, and returns false if yield does. It skips chunks without samples in
-// [from, to].
-func (c *column) decode(from, to int64, yield func([]Point) bool) bool {
+// span, or in slots.
+func (c *column) decode(span metric.Interval, slots rawdata.SlotTimes, yield func([]Point) bool) bool {
 	p, _ := codecs.Get().(*codec)
 	defer codecs.Put(p)
 	for rest := *c.encoded; len(rest) > 0; {
 		var data []byte
 		data, rest = chunk.Cut(rest)
-		if h, _ := chunk.HeadOf(data); h.Last < from || h.First > to {
+		if h, _ := chunk.HeadOf(data); !slots.Overlap(span.Intersect(metric.Interval{From: h.First, To: h.Last})) {
 			continue
 		}
 		if err := p.samples.Decode(data); err != nil {

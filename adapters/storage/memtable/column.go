@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Point is the time and value of a sample.
@@ -179,13 +180,18 @@ func (c *column) pieces() iter.Seq[[]Point] { return c.piecesIn(math.MinInt64, m
 
 // piecesIn is like pieces, but may skip pieces without samples in [from, to].
 func (c *column) piecesIn(from, to int64) iter.Seq[[]Point] {
+	return c.piecesOfSlots(metric.Interval{From: from, To: to}, nil)
+}
+
+// piecesOfSlots is like pieces, but may skip pieces without samples in span, or in slots.
+func (c *column) piecesOfSlots(span metric.Interval, slots rawdata.SlotTimes) iter.Seq[[]Point] {
 	return func(yield func([]Point) bool) {
-		if c.encoded != nil && !c.decode(from, to, yield) {
+		if c.encoded != nil && !c.decode(span, slots, yield) {
 			return
 		}
 		for _, b := range c.blocks() {
 			piece := b.points
-			if b.times.To < from || b.times.From > to {
+			if !slots.Overlap(b.times.Intersect(span)) {
 				if !c.marked {
 					continue
 				}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
 // Effect says how a sample affects earlier ones in the log with the same series and timestamp.
@@ -99,10 +100,21 @@ type seriesBuffer struct {
 	effects []Effect    // of points, or nil while all are Adds
 	ordered bool        // times are ascending
 	dead    []Tombstone // scratch
+	slots   rawdata.SlotTimes
+	sieve   slotSieve // of slots, unless they are nil
 }
 
 func (g *seriesBuffer) reset() {
 	g.points, g.effects, g.ordered = g.points[:0], nil, true
+	g.slots = nil
+}
+
+// restrictTo lets add skip samples outside slots, until the next reset.
+func (g *seriesBuffer) restrictTo(slots rawdata.SlotTimes) {
+	g.slots = slots
+	if slots != nil {
+		g.sieve.set(slots)
+	}
 }
 
 // add appends the samples of c in [from, to] that no tombstone in dead, which are of its metric, hides.
@@ -115,7 +127,7 @@ func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 		dead = g.dead
 	}
 	before := len(g.points)
-	if !c.marked && len(dead) == 0 && (c.ordered || c.oldest >= from && c.newest.At <= to) {
+	if g.slots == nil && !c.marked && len(dead) == 0 && (c.ordered || c.oldest >= from && c.newest.At <= to) {
 		_ = c.each(from, to, func(piece []Point) error {
 			g.points = append(g.points, piece...)
 			return nil
@@ -126,13 +138,13 @@ func (g *seriesBuffer) add(c *column, from, to int64, dead []Tombstone) {
 		return
 	}
 	e := Adds
-	for piece := range c.piecesIn(from, to) {
+	for piece := range c.piecesOfSlots(metric.Interval{From: from, To: to}, g.slots) {
 		for _, p := range piece {
 			if p.At == markAt {
 				e = Effect(p.Value)
 				continue
 			}
-			if p.At >= from && p.At <= to && !isDeleted(dead, p.At) {
+			if (g.slots == nil || g.sieve.mayHave(p.At)) && p.At >= from && p.At <= to && !isDeleted(dead, p.At) {
 				g.point(p, e)
 			}
 			e = Adds

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
@@ -26,6 +27,7 @@ type View struct {
 	dead     []Tombstone // of the metric, ascending by generation
 	selection
 	parts []part
+	slots map[catalog.SeriesID]rawdata.SlotTimes // see Needs.Slots
 	// See Table.FindLeads.
 	leads      map[catalog.SeriesID]Point
 	continued  map[catalog.SeriesID]bool
@@ -61,6 +63,8 @@ type selection struct {
 // Needs says what a view has to hold. The zero value is all that its query selects.
 type Needs struct {
 	Keys []string // unless empty, of the only series
+	// Slots lets View.Points omit the samples of a series outside its slots, as in rawdata.Selector.
+	Slots map[string]rawdata.SlotTimes
 	// Newest moves the series whose newest sample in the range is known from View.Selected to View.Newest.
 	Newest bool
 	// OnlyFolds lets evicted series lack the tags that View.Fold does not use.
@@ -87,6 +91,7 @@ func (t *Table) View(ctx context.Context, q aggregate.Query, needs Needs) (*View
 		}
 		v = t.viewLocked(q, s)
 		v.newest = newest
+		v.slots = t.slotsByID(needs.Slots)
 		v.batches = t.batchesLocked(v, needs)
 	})
 	if err != nil {
@@ -139,6 +144,23 @@ func (t *Table) withKeys(ids []catalog.SeriesID, keys []string) (found []catalog
 	slices.Sort(found)
 	return slices.Compact(found)
 }
+
+// slotsByID returns the slots of the series that the catalog has. The caller holds the lock.
+func (t *Table) slotsByID(byKey map[string]rawdata.SlotTimes) map[catalog.SeriesID]rawdata.SlotTimes {
+	if len(byKey) == 0 {
+		return nil
+	}
+	byID := make(map[catalog.SeriesID]rawdata.SlotTimes, len(byKey))
+	for key, slots := range byKey {
+		if id, known := t.mu.catalog.Find(key); known && len(slots) > 0 {
+			byID[id] = slots
+		}
+	}
+	return byID
+}
+
+// Slots returns the only slots of a series that are needed, or nil if all its samples are.
+func (v *View) Slots(id catalog.SeriesID) rawdata.SlotTimes { return v.slots[id] }
 
 // withSamples returns generations without the empty ones, which deletions create.
 func withSamples(generations []*Generation) []*Generation {
@@ -378,6 +400,9 @@ func marked(parts []part) bool {
 // resolve returns the resolved samples of one series' parts.
 func (v *View) resolve(w *seriesBuffer, parts []part) ([]Point, []Effect) {
 	w.reset()
+	if len(parts) > 0 {
+		w.restrictTo(v.Slots(parts[0].series))
+	}
 	for _, p := range parts {
 		w.add(p.column, v.from, v.to, tombstonesFrom(v.dead, p.last))
 	}

@@ -42,6 +42,8 @@ type Selector struct {
 	Windows Windows
 	// Keys, unless empty, are the keys of the only series that are needed.
 	Keys []string
+	// Slots has, for some of Keys, the only slots that are needed. Between them the result may have or lack any sample.
+	Slots map[string]SlotTimes
 }
 
 // OfPart returns the selector restricted to the series in p.

@@ -14,6 +14,8 @@ const (
 	SlotReadSamplesMax = 1 << 18
 	// slotsPerReadMax bounds the keys in a query.
 	slotsPerReadMax = 10_000
+	// scatteredMin is the time between the slots of a read from which it is worth skipping the samples between them.
+	scatteredMin = 60 * 1000 * metric.Millisecond
 )
 
 // Slot is what one series has in the 1,000 microseconds from a time on, usually a millisecond.
@@ -30,8 +32,8 @@ func SlotOf(series metric.Series, from metric.Timestamp) Slot {
 
 // SlotReader reads the slots on which a write depends.
 //
-// It splits large reads itself. The slots may lie years apart, and a cursor would read all samples between them while
-// the write, or in the state machine the whole shard, waits. Halving the list of slots skips those samples.
+// The slots may lie years apart, and a cursor would read all samples between them while the write, or in the state
+// machine the whole shard, waits. So it names the slots to storage, and halves their list if the result is too large.
 type SlotReader struct {
 	Read func(Query) (_ Result, release func(), _ error)
 	// Visit gets each slot that has values. They are valid during the call.
@@ -128,14 +130,43 @@ func slotQuery(slots []Slot) (Query, error) {
 	for _, s := range firstOfEachSeries(slots) {
 		keys[s.Metric] = append(keys[s.Metric], s.Key)
 	}
+	var times map[metric.Metric]map[string]SlotTimes
+	if last-first >= scatteredMin {
+		times = timesOf(slots)
+	}
 	selectors := make([]Selector, 0, len(keys))
 	for name, some := range keys {
 		slices.Sort(some)
-		selectors = append(selectors, Selector{Metric: name, Range: span, Keys: slices.Compact(some)})
+		selectors = append(
+			selectors,
+			Selector{Metric: name, Range: span, Keys: slices.Compact(some), Slots: times[name]},
+		)
 	}
 	q, err := NewQuery(selectors...)
 	if len(slots) > 1 {
 		q = q.Deferring(SlotReadSamplesMax)
 	}
 	return q, cmp.Or(errRange, err)
+}
+
+// timesOf returns the times of slots by metric and key.
+func timesOf(slots []Slot) map[metric.Metric]map[string]SlotTimes {
+	all := map[metric.Metric]map[string]SlotTimes{}
+	for len(slots) > 0 {
+		s := slots[0]
+		if all[s.Metric] == nil {
+			all[s.Metric] = map[string]SlotTimes{}
+		}
+		times := all[s.Metric][s.Key]
+		for ; len(slots) > 0 && slots[0].Key == s.Key; slots = slots[1:] {
+			times = append(times, int64(slots[0].From))
+		}
+		all[s.Metric][s.Key] = times
+	}
+	for _, byKey := range all {
+		for _, times := range byKey {
+			slices.Sort(times)
+		}
+	}
+	return all
 }

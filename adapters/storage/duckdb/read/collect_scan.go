@@ -67,9 +67,11 @@ func (c *sampleCollector) scanBatch(ctx context.Context, b *batch, p *selection,
 	return nil
 }
 
-// needs reports whether the query needs samples of a series in a span.
-func (c *sampleCollector) needs(id catalog.SeriesID, s metric.Interval, skip skipFunc) bool {
-	return c.windows.Overlap(s.From, s.To) && (skip == nil || !skip(id, s))
+// narrow narrows a chunk to the slots of its series, and reports whether the query needs samples of it.
+func (c *sampleCollector) narrow(p *selection, f *foundChunk, skip skipFunc) bool {
+	id := p.ids[f.index]
+	f.Interval = p.view.Slots(id).Narrow(f.Interval)
+	return !f.IsEmpty() && c.windows.Overlap(f.From, f.To) && (skip == nil || !skip(id, f.Interval))
 }
 
 // load replaces the batch with the needed chunks of a selection. For a series that the receiver defers, it keeps only
@@ -79,7 +81,7 @@ func (c *sampleCollector) load(ctx context.Context, b *batch, p *selection, skip
 	most := c.reader.batchBytes()
 	b.reset(len(p.ids))
 	return c.reader.eachChunk(ctx, []selection{*p}, func(f *foundChunk) error {
-		if !c.needs(p.ids[f.index], f.Interval, skip) {
+		if !c.narrow(p, f, skip) {
 			return nil
 		}
 		s := &b.series[f.index]

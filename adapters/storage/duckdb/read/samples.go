@@ -62,7 +62,12 @@ func (s *Reader) readInto(ctx context.Context, shards []Shard, q rawdata.Query, 
 		if err != nil {
 			return err
 		}
-		needs := memtable.Needs{Keys: selector.Keys, Newest: selector.Newest, Tags: to.neededTags(i)}
+		needs := memtable.Needs{
+			Keys:   selector.Keys,
+			Slots:  selector.Slots,
+			Newest: selector.Newest,
+			Tags:   to.neededTags(i),
+		}
 		sources, err := s.sources(ctx, watched, query.WithMemoryBudget(evicted), needs)
 		if err != nil {
 			return err
