@@ -26,7 +26,9 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 	for _, s := range newest {
 		stored.Series[s.Key] = merge.Extent{Series: s.Series, Newest: s.At}
 	}
-	plan, err := merge.Decide(columns.Rule.Mode(), rowsOf(columns), stored)
+	rows := rowsOf(columns)
+	stored.Filter = m.filterFor(ctx, columns, rows, stored.Series)
+	plan, err := merge.Decide(columns.Rule.Mode(), rows, stored)
 	if err != nil {
 		return command.Outcome{}, fmt.Errorf("read the samples of a merge: %w", err)
 	}
@@ -42,6 +44,9 @@ func (m *machine) merge(ctx context.Context, columns outbound.Columns) (command.
 			outcome.Missing[i] = keys[key]
 		}
 		return outcome, err
+	}
+	if !m.mu.events.isEmpty() {
+		m.mu.events.update(changes, m.numbersOf(changes))
 	}
 	m.mu.crowds.update(changes, func(series uint32) string {
 		if s := stored.Series[keys[series]].Series; !s.IsZero() {
@@ -66,6 +71,8 @@ const (
 	readValuesMax = 32 << 20
 	// seriesReadValues is the cost of reading a series at all: about one chunk.
 	seriesReadValues = 1024
+	// slotReadValues is the cost of each of its slots, if they are scattered and so share few chunks.
+	slotReadValues = 64
 	// scansPerRead is how many values of a crowd are searched for the cost of reading one.
 	scansPerRead = 64
 )
@@ -77,6 +84,9 @@ func (m *machine) slotRead(ctx context.Context) func(rawdata.Query) (rawdata.Res
 		m.mu.read += result.Len()
 		for _, s := range q.Selectors() {
 			m.mu.read += seriesReadValues * len(s.Keys)
+			for _, slots := range s.Slots {
+				m.mu.read += slotReadValues * len(slots)
+			}
 		}
 		return result, func() {}, err
 	}

@@ -32,6 +32,10 @@ const (
 	History Mode = 6
 )
 
+// UsesFilter reports whether the rows of events that are not stored need no read. A Union counts the samples beside
+// them.
+func (m Mode) UsesFilter() bool { return m == Append || m == Replace }
+
 // Identity tells a row from the others of its series and timestamp.
 type Identity struct {
 	ID metric.EventID
@@ -96,6 +100,14 @@ type Stored struct {
 	Read func(rawdata.Query) (_ rawdata.Result, release func(), _ error)
 	// Cache spares reads, unless it is nil.
 	Cache Cache
+	// Filter spares reads too, unless it is nil.
+	Filter Filter
+}
+
+// Filter knows some events that are not stored.
+type Filter interface {
+	// Lacks reports true only if the series of a row has no event with its ID and timestamp.
+	Lacks(Row) bool
 }
 
 // Cache holds the values of some slots.
@@ -141,9 +153,12 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 		inputs[i] = input{&rows[i], &p.Fates[i]}
 	}
 	sortStable(inputs, func(a, b input) int { return compareRows(*a.Row, *b.Row) })
-	slots, byKey := stored.slotsOf(inputs)
+	if !mode.UsesFilter() {
+		stored.Filter = nil
+	}
+	slots, spared, byKey := stored.slotsOf(inputs)
 	var have []Row
-	err := stored.read(slots, func(s rawdata.Slot, columns []rawdata.Column) {
+	compare := func(s rawdata.Slot, columns []rawdata.Column) {
 		own := byKey[s.Key]
 		own = own[sort.Search(len(own), func(i int) bool { return own[i].At >= s.From }):]
 		want := takeMillisecond(&own)
@@ -153,7 +168,11 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 		}
 		have = AppendRows(have[:0], want[0].Series, columns...)
 		p.millisecond(want, have)
-	})
+	}
+	err := stored.read(slots, compare)
+	if err == nil && p.Rewrites { // It rewrites their timestamps too.
+		err = stored.read(spared, compare)
+	}
 	if err != nil {
 		return Plan{}, err
 	}
@@ -170,8 +189,9 @@ func Decide(mode Mode, rows []Row, stored Stored) (Plan, error) {
 	return p.Plan, nil
 }
 
-// slotsOf returns the slots of sorted rows that may have values, and the rows of their series.
-func (s Stored) slotsOf(rows []input) (slots []rawdata.Slot, byKey map[string][]input) {
+// slotsOf returns the slots of sorted rows that may have values, and the rows of their series. It sets apart the slots
+// whose rows are all new events.
+func (s Stored) slotsOf(rows []input) (slots, spared []rawdata.Slot, byKey map[string][]input) {
 	byKey = map[string][]input{}
 	for len(rows) > 0 {
 		number := rows[0].Series
@@ -183,13 +203,21 @@ func (s Stored) slotsOf(rows []input) (slots []rawdata.Slot, byKey map[string][]
 		slot := rawdata.SlotOf(extent.Series, 0)
 		byKey[slot.Key] = own
 		for len(own) > 0 && own[0].At.MillisecondStart() <= extent.Newest {
-			slots = slices.Grow(slots, len(own)+len(rows))
-			slot.From = takeMillisecond(&own)[0].At.MillisecondStart()
-			slots = append(slots, slot)
+			left := len(own) + len(rows)
+			want := takeMillisecond(&own)
+			slot.From = want[0].At.MillisecondStart()
+			if s.Filter == nil || slices.ContainsFunc(want, s.mayHave) {
+				slots = append(slices.Grow(slots, left), slot)
+			} else {
+				spared = append(slices.Grow(spared, left), slot)
+			}
 		}
 	}
-	return slots, byKey
+	return slots, spared, byKey
 }
+
+// mayHave reports false only for an event that the filter lacks.
+func (s Stored) mayHave(row input) bool { return row.lacksID() || !s.Filter.Lacks(*row.Row) }
 
 // takeMillisecond cuts off and returns the rows of the first series and millisecond.
 func takeMillisecond(rows *[]input) []input {
