@@ -49,7 +49,7 @@ func (h digest) scope(s *common.InstrumentationScope) digest {
 
 // deltaID returns the ID of a data point of the current metric.
 func (d *Decoder) deltaID(p point) metric.DeltaID {
-	h := d.stream.attributes(p.GetAttributes())
+	h := d.attributesDigest(p)
 	switch p := p.(type) {
 	case *metrics.HistogramDataPoint:
 		h = h.numbers(p.GetCount()).numbers(p.GetBucketCounts()...)
@@ -72,6 +72,14 @@ func (d *Decoder) deltaID(p point) metric.DeltaID {
 		h = h.numbers(uint64(d.bodyDigest), uint64(d.points))
 	}
 	return payload.DeltaID(uint64(h), amountOf(p), p.GetStartTimeUnixNano(), p.GetTimeUnixNano())
+}
+
+// attributesDigest returns the digest of the current metric and the attributes of its data point.
+func (d *Decoder) attributesDigest(p point) digest {
+	if d.lookup.isKnown {
+		return d.lookup.found.attributes
+	}
+	return d.stream.attributes(p.GetAttributes())
 }
 
 // mayBeRepaired reports whether attributes or texts may have lost the invalid bytes that distinguished them.

@@ -42,6 +42,10 @@ func compareLabels(a, b label) int { return cmp.Compare(a.name, b.name) }
 
 // hasLabel reports whether sorted labels contain a name.
 func hasLabel(sorted []label, name string) bool {
+	const fewLabels = 8 // Most differ from name in their length, which is quicker to test than their order.
+	if len(sorted) <= fewLabels {
+		return slices.ContainsFunc(sorted, func(l label) bool { return l.name == name })
+	}
 	_, found := slices.BinarySearchFunc(sorted, label{name: name}, compareLabels)
 	return found
 }
@@ -52,17 +56,29 @@ func (d *Decoder) chargeLabels(name string) error {
 		return ErrTooManyLabels
 	}
 	const overheadBytes = 32 // of a label in memory
-	size := len(name)
-	tags := 0
-	for _, l := range d.labels {
-		size += len(l.name) + len(l.value)
-		tags += min(1, len(l.value))
-	}
-	d.labelBytes += int64(min(size, metric.SeriesKeyBytesMax) + overheadBytes*len(d.labels))
-	if size > metric.SeriesKeyBytesMax || tags > metric.TagsMax {
+	size := d.labelSize()
+	size.bytes += len(name)
+	d.labelBytes += int64(min(size.bytes, metric.SeriesKeyBytesMax) + overheadBytes*size.labels)
+	if size.bytes > metric.SeriesKeyBytesMax || size.tags > metric.TagsMax {
 		return errSeriesTooLong
 	}
 	return nil
+}
+
+// labelSize measures labels. Those with a value are tags.
+type labelSize struct{ bytes, labels, tags int }
+
+// labelSize measures the current labels.
+func (d *Decoder) labelSize() labelSize {
+	if d.lookup.isKnown {
+		return d.lookup.found.size
+	}
+	size := labelSize{labels: len(d.labels)}
+	for _, l := range d.labels {
+		size.bytes += len(l.name) + len(l.value)
+		size.tags += min(1, len(l.value))
+	}
+	return size
 }
 
 // setResource sets the labels that all data points of a resource get: job, instance, and the promoted attributes.
@@ -233,6 +249,10 @@ func (d *Decoder) truncateLabels() {
 func (d *Decoder) series(name string, more ...label) (metric.Series, error) {
 	if err := d.chargeLabels(name); err != nil {
 		return metric.Series{}, err
+	}
+	if d.lookup.isKnown {
+		d.probes.noteSeries(name, d.lookup.found.series)
+		return d.lookup.found.series, nil
 	}
 	d.buf = appender.AppendLabel(d.buf[:0], model.MetricNameLabel, name)
 	for _, l := range d.labels {

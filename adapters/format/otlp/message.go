@@ -7,10 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -50,10 +47,9 @@ func (s *scanner) split(body []byte, asJSON bool) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	of := (&metrics.ResourceMetrics{}).ProtoReflect().Descriptor()
 	for _, data := range resources {
 		s.endResource()
-		if err := s.message(of, data, 0); err != nil {
+		if err := s.message(resourceSchema(), data, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -75,40 +71,20 @@ func splitJSON(body []byte) (resources [][]byte, err error) {
 }
 
 func splitMessage(body []byte) (resources [][]byte, err error) {
-	for len(body) > 0 {
-		number, kind, n := protowire.ConsumeTag(body)
-		if n < 0 {
-			return nil, errMalformed
+	f := fields{data: body}
+	for f.next() {
+		if f.tag != 1<<3|asBytes {
+			continue
 		}
-		size := protowire.ConsumeFieldValue(number, kind, body[n:])
-		if size < 0 {
-			return nil, errMalformed
+		if len(resources) == resourcesMax {
+			return nil, ErrTooManyParts
 		}
-		if number == 1 && kind == protowire.BytesType {
-			if len(resources) == resourcesMax {
-				return nil, ErrTooManyParts
-			}
-			data, _ := protowire.ConsumeBytes(body[n:])
-			resources = append(resources, data)
-		}
-		body = body[n+size:]
+		resources = append(resources, f.content())
+	}
+	if f.isMalformed() {
+		return nil, errMalformed
 	}
 	return resources, nil
-}
-
-// unmarshal decodes a resource.
-func unmarshal(data []byte, asJSON bool) (*metrics.ResourceMetrics, error) {
-	r := &metrics.ResourceMetrics{}
-	var err error
-	if asJSON {
-		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, r)
-	} else {
-		err = proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, r)
-	}
-	if err != nil {
-		return nil, errMalformed.WithCause(err)
-	}
-	return r, nil
 }
 
 // hexOf returns an ID in hexadecimal. OTLP's JSON uses hexadecimal where protobuf JSON normally uses base64, so the

@@ -66,7 +66,10 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	if !d.isGauge && !d.isDelta && d.start < at { // A sender that knows no start time repeats the timestamp.
 		arrived.start = p.GetStartTimeUnixNano()
 	}
-	err := d.setLabels(p.GetAttributes())
+	var err error
+	if !d.lookup.isKnown {
+		err = d.setLabels(p.GetAttributes())
+	}
 	if err == nil {
 		err = d.addStartLabel(arrived)
 	}
@@ -90,7 +93,10 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	if d.isBuckets {
 		d.noteYoung(name, p, arrived)
 	}
-	rank, replaced := d.slots.add(name, d.labels, arrived)
+	if !d.slots.isEnabled() {
+		return at, true
+	}
+	rank, replaced := d.slots.add(d.seriesHash(name), arrived)
 	d.rank = rank
 	if replaced != 0 {
 		d.noteCollision(d.sender.key, name)
@@ -128,7 +134,14 @@ func valueOrStale(p point, number float64) float64 {
 }
 
 func (d *Decoder) addPoints(name string, m *metrics.Metric) error {
-	for _, p := range append(m.GetGauge().GetDataPoints(), m.GetSum().GetDataPoints()...) {
+	numbers := m.GetGauge().GetDataPoints()
+	if m.GetSum() != nil {
+		numbers = m.GetSum().GetDataPoints()
+	}
+	if len(numbers) > 0 {
+		d.beginLookups(name)
+	}
+	for _, p := range numbers {
 		if err := d.addNumber(name, p, m.GetSum()); err != nil {
 			return err
 		}
@@ -162,6 +175,11 @@ func (d *Decoder) addSample(name string, at int64, number float64, exemplars []*
 		d.batch.Reject(appender.Number, err)
 		return nil
 	}
+	return d.addToSeries(series, at, number, exemplars)
+}
+
+func (d *Decoder) addToSeries(series metric.Series, at int64, number float64, exemplars []*metrics.Exemplar) error {
+	var err error
 	if d.isDelta && !metric.IsStale(number) {
 		err = d.addDelta(series, appender.Delta{At: at, Value: number})
 	} else {
@@ -182,15 +200,25 @@ func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, sum *metric
 		d.batch.Reject(appender.Number, errDeltaValue)
 		return nil
 	}
+	defer d.lookup.endPoint()
+	if err := d.findSeries(p); err != nil {
+		return err
+	}
 	at, ok := d.begin(name, p, appender.Number)
 	if !ok {
 		return nil
 	}
+	series, err := d.series(name)
+	if err != nil {
+		d.batch.Reject(appender.Number, err)
+		return nil
+	}
+	d.keepSeries(name, p, series)
 	var exemplars []*metrics.Exemplar
 	if sum != nil { // Prometheus has none for gauges
 		exemplars = p.GetExemplars()
 	}
-	return d.addSample(name, at, number, exemplars)
+	return d.addToSeries(series, at, number, exemplars)
 }
 
 // addHistogram adds a histogram with explicit bounds as the series of a classic Prometheus histogram.

@@ -36,11 +36,7 @@ type candidate struct {
 // points with a start time, since they tell more about their senders.
 func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 	const kindShift = 62
-	rank := xxhash.Sum64String(name)
-	for _, l := range d.labels {
-		rank = bits.RotateLeft64(rank, 1) ^ xxhash.Sum64String(l.value) // cheaper than seriesHash
-	}
-	rank >>= 64 - kindShift
+	rank := d.probeHash(name) >> (64 - kindShift)
 	switch {
 	case arrived.start == 0:
 		rank |= 2 << kindShift
@@ -52,13 +48,25 @@ func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 		return
 	}
 	probe := d.sender.probe
-	probe.Series = seriesHash(name, d.labels)
+	probe.Series = d.seriesHash(name)
 	probe.StartNanos = int64(arrived.start)
 	probe.At = metric.Timestamp(arrived.at) * metric.Millisecond
 	probe.Value = valueOrStale(p, totalOf(p))
 	probe.IsCounter = d.isCounter
 	*lowest = candidate{SenderProbe: inbound.SenderProbe{Probe: probe, Key: d.sender.key}, name: name, rank: rank}
 	d.probes.awaiting = lowest
+}
+
+// probeHash returns a hash of a name and the current labels that is cheaper than seriesHash.
+func (d *Decoder) probeHash(name string) uint64 {
+	if d.lookup.isKnown {
+		return d.lookup.found.probeHash
+	}
+	hash := xxhash.Sum64String(name)
+	for _, l := range d.labels {
+		hash = bits.RotateLeft64(hash, 1) ^ xxhash.Sum64String(l.value)
+	}
+	return hash
 }
 
 // totalOf returns the value of a number, or the count of another data point.

@@ -5,7 +5,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -42,26 +41,21 @@ func (s *scanner) decodingBytes() int64 {
 }
 
 // message scans an encoded message.
-func (s *scanner) message(of protoreflect.MessageDescriptor, data []byte, depth int) error {
-	for len(data) > 0 {
-		number, kind, n := protowire.ConsumeTag(data)
-		if n < 0 || depth > depthMax {
-			return errMalformed
+func (s *scanner) message(of *schema, data []byte, depth int) error {
+	if depth > depthMax && len(data) > 0 {
+		return errMalformed
+	}
+	f := fields{data: data}
+	for f.next() {
+		if f.tag>>3 >= uint64(len(of.fields)) {
+			continue
 		}
-		value := data[n:]
-		size := protowire.ConsumeFieldValue(number, kind, value)
-		if size < 0 {
-			return errMalformed
-		}
-		data = value[size:]
-		switch field := of.Fields().ByNumber(number); {
-		case field == nil:
-		case kind == protowire.BytesType:
-			content, _ := protowire.ConsumeBytes(value)
-			if err := s.field(field, content, depth); err != nil {
+		switch field := &of.fields[f.tag>>3]; {
+		case f.tag&7 == asBytes:
+			if err := s.field(field, f.content(), depth); err != nil {
 				return err
 			}
-		case field.IsList():
+		case field.isList:
 			s.listed++
 			s.numbers++
 		}
@@ -69,33 +63,48 @@ func (s *scanner) message(of protoreflect.MessageDescriptor, data []byte, depth 
 			return ErrTooManyParts
 		}
 	}
+	if f.isMalformed() {
+		return errMalformed
+	}
 	return nil
 }
 
 // field scans the content of a length-delimited field.
-func (s *scanner) field(field protoreflect.FieldDescriptor, content []byte, depth int) error {
+func (s *scanner) field(field *fieldSchema, content []byte, depth int) error {
 	switch {
-	case field.Message() != nil:
+	case field.message != nil && field.message.isAttribute && depth+2 <= depthMax && isValidString(content):
+		s.parts += 2 // with its value
+	case field.message != nil:
 		s.parts++
-		if field.Name() == "data_points" {
+		if field.isPoint {
 			s.points++
 		}
-		if field.IsList() {
-			defer func(outer int) { s.listed = outer }(s.listed)
-			s.listed = 0
+		if !field.isList {
+			return s.message(field.message, content, depth+1)
 		}
-		return s.message(field.Message(), content, depth+1)
-	case field.Kind() == protoreflect.StringKind:
+		outer := s.listed
+		s.listed = 0
+		err := s.message(field.message, content, depth+1)
+		s.listed = outer
+		return err
+	case field.kind == protoreflect.StringKind:
 		s.repair(content)
-		if field.IsList() {
+		if field.isList {
 			s.parts++
 		}
-	case field.IsList():
+	case field.isList:
 		// A packed list may come in several pieces, and the decoder copies the whole list for each of them.
-		s.listed += packedLen(field.Kind(), content)
+		s.listed += packedLen(field.kind, content)
 		s.numbers += s.listed
 	}
 	return nil
+}
+
+// isValidString reports whether an attribute is a shortAttribute with a string, and needs no repair. Its tags and
+// lengths are ASCII, so it is valid UTF-8 if key and value are.
+func isValidString(attribute []byte) bool {
+	_, value, isShort := shortAttribute(attribute)
+	return isShort && isString(value) && utf8.Valid(attribute)
 }
 
 // packedLen returns the length of a packed list. OTLP has lists of varints and of 8-byte numbers.

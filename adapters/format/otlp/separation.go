@@ -49,7 +49,7 @@ func (d *Decoder) setSender(attributes []*common.KeyValue, scope string, isFirst
 		return
 	}
 	d.probes.endSender()
-	d.sender.key = sender.ResourceKey(job, instance, scope)
+	d.sender.key = sender.ResourceKey(strings.Clone(job), strings.Clone(instance), scope) // Senders keeps it.
 	if d.options.Senders == nil {
 		return
 	}

@@ -13,6 +13,8 @@ const (
 	// trackedMax bounds the data points of a request that later ones are compared with, and so the memory to about
 	// 30 MiB.
 	trackedMax = 200_000
+	// spareMax bounds the data points of a request whose memory the next one reuses, to about 2 MiB.
+	spareMax = 16_000
 	// rankMax is the last microsecond of a millisecond.
 	rankMax = 999
 )
@@ -27,6 +29,8 @@ type slots struct {
 	resource       origin
 	points         map[slot]occupant // nil if the request cannot have such points
 	ranks          map[instant]int   // of the gauges that follow the first one of their slot
+	expected       int               // data points of the request
+	spare          map[slot]occupant // the points of an earlier request, whose memory is reused
 }
 
 // origin identifies a resource by its position in the request and by the hash of its attributes.
@@ -62,21 +66,40 @@ type arrival struct {
 	isGauge      bool  // with a value
 }
 
-// enable makes add compare the following data points.
-func (s *slots) enable() {
-	if s.points == nil {
-		s.points = map[slot]occupant{}
-		s.ranks = map[instant]int{}
-	}
+// begin starts a request of about so many data points.
+func (s *slots) begin(points int, withinResource bool) {
+	*s = slots{withinResource: withinResource, expected: points, spare: s.spare}
 }
 
-// add notes a data point. It returns the rank of a gauge that is stored beside others of its millisecond, or else the
-// unit of the data point that it replaces, or neither.
-func (s *slots) add(name string, labels []label, p arrival) (rank int, replaced int32) {
-	if s.points == nil {
-		return 0, 0
+// release ends a request.
+func (s *slots) release() {
+	if s.points != nil && len(s.points) <= spareMax && s.expected <= spareMax {
+		s.spare = s.points
 	}
-	key := slot{seriesHash(name, labels), p.at}
+	*s = slots{spare: s.spare}
+}
+
+// enable makes add compare the following data points.
+func (s *slots) enable() {
+	if s.points != nil {
+		return
+	}
+	s.ranks = map[instant]int{}
+	if s.spare != nil && len(s.spare) <= 4*s.expected { // Clearing a much larger one would cost more.
+		s.points = s.spare
+		clear(s.points)
+	} else {
+		s.points = make(map[slot]occupant, min(s.expected, spareMax))
+	}
+	s.spare = nil
+}
+
+func (s *slots) isEnabled() bool { return s.points != nil }
+
+// add notes a data point of the series with a hash. It returns the rank of a gauge that is stored beside others of its
+// millisecond, or else the unit of the data point that it replaces, or neither.
+func (s *slots) add(series uint64, p arrival) (rank int, replaced int32) {
+	key := slot{series, p.at}
 	now := occupant{
 		origin: s.resource,
 		start:  p.start,
@@ -150,10 +173,13 @@ func hasCloseGauges(r *metrics.ResourceMetrics) bool {
 	return false
 }
 
-// seriesHash returns a hash that is equal on all nodes.
-func seriesHash(name string, labels []label) uint64 {
+// seriesHash returns a hash of a name and the current labels that is equal on all nodes.
+func (d *Decoder) seriesHash(name string) uint64 {
+	if d.lookup.isKnown {
+		return d.lookup.found.hash
+	}
 	series := xxhash.Sum64String(name)
-	for _, l := range labels {
+	for _, l := range d.labels {
 		if l.value != "" {
 			series += l.hash() // a sum does not depend on the order
 		}

@@ -40,7 +40,7 @@ func (d *Decoder) noteYoung(name string, p point, arrived arrival) {
 		len(d.young) < trackedMax {
 		d.young = append(
 			d.young,
-			youngPoint{hash: seriesHash(name, d.labels), startNanos: arrived.start, at: arrived.at},
+			youngPoint{hash: d.seriesHash(name), startNanos: arrived.start, at: arrived.at},
 		)
 		d.isYoung = true
 	}
