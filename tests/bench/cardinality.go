@@ -17,7 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// cardinalityShapes measure many series, each at every size of -series. They are not part of -shapes all.
+// cardinalityShapes measure many series or events, most at every size of -series. They are not part of -shapes all.
 var cardinalityShapes = []struct {
 	name    string
 	measure func(ctx context.Context, o options, folder string, out io.Writer) error
@@ -26,6 +26,8 @@ var cardinalityShapes = []struct {
 	{"restart", measureRestart},
 	{"churn", measureChurn},
 	{"events", measureEvents},
+	{"shuffled", measureShuffled},
+	{"otlp", measureOTLP},
 	{"shares", measureShares},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
