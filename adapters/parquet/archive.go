@@ -5,7 +5,7 @@
 //
 // DuckDB lists (listdays.go) and aggregates (aggregatedays.go) whole days a month at a time, from derived monthly files
 // where there are any (monthfiles.go). For the rest a query walks over the days (walk.go), selects series, and reads
-// rollups or samples only where it needs them (read.go). DuckDB scans the files (scanner.go) in a local cache
+// rollups or samples only where it needs them (read.go). It decodes the files (decode.go) in a local cache
 // (cache.go), and samples are then remembered as chunks (batch.go). DESIGN.md gives the reasons.
 package parquet
 
@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -39,7 +40,7 @@ type Options struct {
 	Disk outbound.DiskGauge
 	// DiskFreeBytesMin is the free space below which cached files are deleted.
 	DiskFreeBytesMin int64
-	// MemoryBytesMax is shared equally by DuckDB and by what it has decoded; 0 means
+	// MemoryBytesMax is shared equally by DuckDB and by what was decoded; 0 means
 	// MemoryBytesMaxDefault.
 	MemoryBytesMax int64
 }
@@ -54,6 +55,8 @@ type Archive struct {
 	stalls  stalls
 	walks   atomic.Int64 // in progress
 
+	decodeSamples func(*columnFile, rows, *chunk.Samples) // tests count its calls
+
 	damagedMonths sync.Map // a set of archive.Version, see TakeMonthDamage
 }
 
@@ -65,7 +68,7 @@ func New(o Options) *Archive {
 	files.freeBytesMin = o.DiskFreeBytesMin
 	return &Archive{
 		stores: o.Stores, cache: files, memo: newMemo(memory), scanner: newScanner(files.directory, memory),
-		limits: defaultPartLimits,
+		limits: defaultPartLimits, decodeSamples: decodeSamples,
 	}
 }
 

@@ -15,7 +15,7 @@ const batchFormat = "chunks 1"
 
 var sampleBuffers = sync.Pool{New: func() any { return new(chunk.Samples) }}
 
-// batchReader reads batches of one samples file. DuckDB decodes each once; then it is remembered as a list of chunks,
+// batchReader reads batches of one samples file. It decodes each once; then it is remembered as a list of chunks,
 // in memory and on disk. These have all rows of the batch, also hidden ones, so they are as immutable as the file.
 type batchReader struct {
 	*reader
@@ -56,6 +56,9 @@ func (r *reader) remembers(file object, targets []target) bool {
 
 // load makes a batch the current one.
 func (b *batchReader) load(ctx context.Context, batch rows) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	b.first, b.chunks = 0, nil
 	if !b.singlePass {
 		b.chunks = b.recall(ctx, batch)
@@ -71,7 +74,9 @@ func (b *batchReader) load(ctx context.Context, batch rows) error {
 		}
 	}
 	b.resetBuffer()
-	if err := b.loadSamples(ctx, b.file, batch, b.buffer); err != nil || b.singlePass {
+	if err := b.cache.use(ctx, b.file, b.fetch, func(path string) error {
+		return decodeFile(b.file, path, func(f *columnFile) { b.decodeSamples(f, batch, b.buffer) })
+	}); err != nil || b.singlePass {
 		return err
 	}
 	chunks := encodeBatch(b.buffer)

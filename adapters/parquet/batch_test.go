@@ -39,15 +39,13 @@ func TestSlicesOfEncodedBatches(t *testing.T) {
 	}
 }
 
-// countDecodes restarts the archive, and returns the number of statements that read samples from then on.
+// countDecodes restarts the archive, and returns the number of batches of samples that it decodes from then on.
 func (f *fixture) countDecodes() *atomic.Int32 {
 	f.restart()
 	decodes := new(atomic.Int32)
-	f.scanner.options.Fault = func(statement string) string {
-		if statement == selectSamples {
-			decodes.Add(1)
-		}
-		return ""
+	f.decodeSamples = func(file *columnFile, batch rows, into *chunk.Samples) {
+		decodes.Add(1)
+		decodeSamples(file, batch, into)
 	}
 	return decodes
 }

@@ -224,27 +224,35 @@ func TestDuckDBStartsWhenNeededAndAfterFatalErrors(t *testing.T) {
 	f := threeParts(t, Options{})
 	f.restart()
 	check(t, f.Verify(t.Context(), "", f.view.Versions[0]))
+	f.wantSamples(t, 288)
+	f.groups(t.Context(), aggregate.QuerySpec{Metric: named("m"), Window: must(calendar.ParseWindow("90m"))})
+	f.derive(t, "first")
 	if f.scanner.mu.instance != nil {
-		t.Error("DuckDB runs before the first scan")
+		t.Error("DuckDB runs, although walks and monthly files need no statement")
+	}
+	count := func() (aggregate.Table, error) {
+		return f.ArchivePartials(t.Context(), f.view, must(aggregate.NewQuery(aggregate.QuerySpec{Metric: named("m")})))
 	}
 	message := "FATAL Error: injected"
 	f.scanner.options.Fault = func(statement string) string {
-		return map[string]string{selectSamples: message}[statement]
+		return map[string]string{dailyRollups.statement: message}[statement]
 	}
-	if _, err := f.all(t.Context()); err == nil || fault.From(err).Code() != "archive_scan" {
+	if _, err := count(); err == nil || fault.From(err).Code() != "archive_scan" {
 		t.Errorf("got %v, want a failed scan", err)
 	}
 	message = ""
-	f.wantSamples(t, 288)
+	if got := must(count()).Groups[0].Cells[0].Partial.Count(); got != 288 {
+		t.Errorf("counted %d samples, want 288", got)
+	}
 	outside := filepath.Join(t.TempDir(), "outside")
 	check(t, os.WriteFile(outside, f.store.objects[objectName(someDay, "first", "series-00000.parquet")], 0o600))
-	err := f.scanner.run(t.Context(), selectPieces, []any{outside}, nil)
+	err := f.scanner.run(t.Context(), "SELECT key"+fromFile, []any{outside}, nil)
 	if !strings.Contains(fmt.Sprint(err), "Permission") {
 		t.Errorf("a file outside the cache: got %v", err)
 	}
 	f.Close()
 	f.memo = newMemo(0)
-	if _, err := f.all(t.Context()); !errors.Is(err, errStopped) {
+	if _, err := count(); !errors.Is(err, errStopped) {
 		t.Errorf("after Close: got %v", err)
 	}
 }

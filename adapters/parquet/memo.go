@@ -2,11 +2,15 @@ package parquet
 
 import (
 	"container/list"
+	"hash/maphash"
 	"sync"
 )
 
 // memoEntryBytes is the memory of an entry without its value and its metric's name.
 const memoEntryBytes = 256
+
+// decodesMax bounds the entries that are decoded at the same time.
+const decodesMax = 8
 
 // memoKey names the decoded content of an object: all of it, that of a metric, or some rows.
 type memoKey struct {
@@ -19,6 +23,7 @@ type memoKey struct {
 // the least recently used of the larger shelf first. Values are shared and must not be changed.
 type memo struct {
 	bytesMax int64
+	turns    [decodesMax]sync.Mutex // see turnOf
 	mu       struct {
 		sync.Mutex
 		entries map[memoKey]*list.Element
@@ -60,6 +65,11 @@ func remember[T any](m *memo, key memoKey, load func() (value T, bytes int, err 
 		m.put(memoEntry{key: key, value: value, bytes: int64(bytes), shelf: &m.mu.others})
 	}
 	return value, err
+}
+
+// turnOf returns the lock under which the value of a key is decoded. Its holder waits for neither the store nor a slot.
+func (m *memo) turnOf(key memoKey) *sync.Mutex {
+	return &m.turns[maphash.Comparable(keySeed, key)%decodesMax]
 }
 
 // get returns the value of a key, or nil.

@@ -13,7 +13,7 @@ const (
 	missedMax = 1 << 15
 )
 
-var missedSeed = maphash.MakeSeed()
+var keySeed = maphash.MakeSeed()
 
 // stepsLookup is what the memo has for a block of steps.
 type stepsLookup struct {
@@ -44,7 +44,7 @@ func (m *memo) getSteps(name []byte) stepsLookup {
 		kept.used = m.mu.requests
 		return l
 	}
-	hash := maphash.String(missedSeed, l.key.checksum)
+	hash := maphash.String(keySeed, l.key.checksum)
 	l.previous = m.mu.missed[hash]
 	if len(m.mu.missed) >= missedMax {
 		clear(m.mu.missed)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 )
 
@@ -63,13 +62,13 @@ type cursor struct {
 func (c *cursor) fill(ctx context.Context) error {
 	step := int64(c.limits.series/cursorSteps + 1)
 	for len(c.loaded) == 0 && len(c.parts) > 0 {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		o := c.parts[0].Series
 		if err := c.cache.use(ctx, o, c.fetch, func(path string) error {
-			c.loaded = nil
-			args := []any{path, c.row, c.row + step}
-			return c.scanner.scan(ctx, o, selectPieces+inRows, args, func(chunk engine.DataChunk) (err error) {
-				c.loaded, err = appendPieces(c.loaded, chunk)
-				return err
+			return decodeFile(o, path, func(f *columnFile) {
+				c.loaded = decodePieces(f, rows{c.row, min(c.row+step, f.allRows().to)})
 			})
 		}); err != nil {
 			return err

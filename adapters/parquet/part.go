@@ -17,7 +17,7 @@ import (
 //	         newest_time, newest_value
 //	ROLLUP = count, sum, sum_error, min, max
 //
-// docs/archive.md describes the columns. read.go has the statements that read them.
+// docs/archive.md describes the columns. decode.go reads them.
 
 const hourMicros = 3_600_000_000
 
@@ -25,6 +25,8 @@ func hourOf(at int64) int64 { return at - (at%hourMicros+hourMicros)%hourMicros 
 
 // rows are the row numbers from from to to, exclusive.
 type rows struct{ from, to int64 }
+
+func (r rows) len() int { return int(r.to - r.from) }
 
 // piece describes the samples of one series in one part. It is a row of the series file.
 type piece struct {
@@ -209,17 +211,4 @@ func (b *partBuilder) seriesFile() ([]byte, error) {
 		}
 	}
 	return t.finish()
-}
-
-// digest is a hash of a sequence of samples, in the manner of FNV-1a. It is compared only within one process.
-type digest uint64
-
-func (d *digest) add(times []int64, values []float64) {
-	const prime, half = 1099511628211, 32
-	h := uint64(*d)
-	for i, at := range times {
-		h = ((h^uint64(at))*prime ^ math.Float64bits(values[i])) * prime
-		h ^= h >> half
-	}
-	*d = digest(h)
 }

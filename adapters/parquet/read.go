@@ -2,35 +2,16 @@ package parquet
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
-	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
-// The statements take the file as $1. DuckDB skips the row groups outside a range of row numbers, and keeps the order
-// of rows.
-const (
-	fromFile      = " FROM read_parquet($1, hive_partitioning = false)"
-	inRows        = " WHERE file_row_number >= $2 AND file_row_number < $3"
-	rollupColumns = "count, coalesce(sum, 0), coalesce(sum_error, 0), coalesce(min, 0), coalesce(max, 0)"
-
-	selectSamples = "SELECT time, coalesce(value, 0), coalesce(mark, 0)" + fromFile + inRows
-	selectHours   = "SELECT " + rollupColumns + ", time" + fromFile + inRows
-	selectPieces  = "SELECT " + rollupColumns + ", metric, key, first_time, last_time, samples_row, samples, " +
-		"hours_row, hours, coalesce(newest_time, first_time), coalesce(newest_value, 0)" + fromFile
-	ofMetric = " WHERE metric = $2"
-)
-
-// batchRows bounds the rows of one statement.
+// batchRows bounds the rows that are decoded together.
 const batchRows = 2 * groupRows
 
 // Estimates of memory, without keys.
@@ -83,60 +64,14 @@ func parsed[T any](ctx context.Context, r *reader, o object, parse func([]byte) 
 
 // pieces returns the rows of a part's series file: those of a metric, or all for "".
 func (r *reader) pieces(ctx context.Context, p *part, name string) ([]piece, error) {
-	return remember(r.memo, memoKey{checksum: p.Series.Checksum, metric: name}, func() (all []piece, n int, err error) {
-		err = r.cache.use(ctx, p.Series, r.fetch, func(path string) error {
-			statement, args := selectPieces, []any{path}
-			if name != "" {
-				statement, args = statement+ofMetric, append(args, name)
-			}
-			all = nil
-			return r.scanner.scan(ctx, p.Series, statement, args, func(c engine.DataChunk) (err error) {
-				all, err = appendPieces(all, c)
-				return err
-			})
-		})
+	key := memoKey{checksum: p.Series.Checksum, metric: name}
+	return decoded(ctx, r, p.Series, key, func(f *columnFile) (all []piece, bytes int) {
+		all = decodePieces(f, f.rowsOfMetric(name))
 		for i := range all {
-			n += pieceBytes + len(all[i].Key)
+			bytes += pieceBytes + len(all[i].Key)
 		}
-		return all, n, err
+		return all, bytes
 	})
-}
-
-func appendPieces(all []piece, c engine.DataChunk) ([]piece, error) {
-	totals, err := decodeRollups(c)
-	if err != nil {
-		return nil, err
-	}
-	names, keys, first, last := c.Blobs(5), c.Blobs(6), c.Int64s(7), c.Int64s(8)
-	samplesRow, samples, hoursRow, hours := c.Int64s(9), c.Int64s(10), c.Int64s(11), c.Int64s(12)
-	newestTime, newestValue := c.Int64s(13), c.Float64s(14)
-	all = slices.Grow(all, c.Rows())
-	var name string
-	for i := range c.Rows() {
-		if names[i].Text() != name {
-			name = string(names[i].Bytes())
-		}
-		all = append(all, piece{
-			position: position{Metric: name, Key: string(keys[i].Bytes())}, first: first[i], last: last[i],
-			samples: rows{samplesRow[i], samplesRow[i] + samples[i]}, hours: rows{hoursRow[i], hoursRow[i] + hours[i]},
-			total: totals[i], newest: point{newestTime[i], newestValue[i]},
-		})
-	}
-	return all, nil
-}
-
-// decodeRollups returns the rollupColumns with which a result begins.
-func decodeRollups(c engine.DataChunk) (all []aggregate.Partial, err error) {
-	count, sum, sumError, least, greatest := c.Int64s(0), c.Float64s(1), c.Float64s(2), c.Float64s(3), c.Float64s(4)
-	all = make([]aggregate.Partial, c.Rows())
-	for i := range all {
-		if all[i], err = aggregate.RestorePartial(aggregate.Parts{
-			Count: uint64(count[i]), Sum: sum[i], Compensation: sumError[i], Min: least[i], Max: greatest[i],
-		}); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
 }
 
 // rollup has the finite samples of a piece in the hour that begins at start.
@@ -149,16 +84,9 @@ type rollup struct {
 func (r *reader) hours(ctx context.Context, p *part, targets []target, use func(*target, []rollup) error) error {
 	var loaded []rollup
 	return eachBatch(targets, func(t *target) rows { return t.hours }, func(batch rows) (err error) {
-		loaded, err = remember(r.memo, memoKey{checksum: p.Hours.Checksum, rows: batch}, func() ([]rollup, int, error) {
-			all := make([]rollup, batch.to-batch.from)
-			err := r.scanRows(ctx, p.Hours, selectHours, batch, func(c engine.DataChunk, offset int) error {
-				partials, err := decodeRollups(c)
-				for i, start := range c.Int64s(5)[:len(partials)] {
-					all[offset+i] = rollup{start, partials[i]}
-				}
-				return err
-			})
-			return all, len(all) * rollupBytes, err
+		key := memoKey{checksum: p.Hours.Checksum, rows: batch}
+		loaded, err = decoded(ctx, r, p.Hours, key, func(f *columnFile) ([]rollup, int) {
+			return decodeHours(f, batch), batch.len() * rollupBytes
 		})
 		return err
 	}, func(t *target, lo, hi int) error {
@@ -227,41 +155,6 @@ func useCounting(t *target, times []int64, values []float64, use func(*target, [
 		from = to + 1
 	}
 	return nil
-}
-
-func (r *reader) loadSamples(ctx context.Context, o object, batch rows, into *chunk.Samples) error {
-	n := int(batch.to - batch.from)
-	into.Times, into.Values = slices.Grow(into.Times[:0], n)[:n], slices.Grow(into.Values[:0], n)[:n]
-	return r.scanRows(ctx, o, selectSamples, batch, func(c engine.DataChunk, offset int) error {
-		copy(into.Times[offset:], c.Int64s(0))
-		copy(into.Values[offset:], c.Float64s(1))
-		for i, mark := range c.Int64s(2) {
-			if mark != 0 {
-				into.Values[offset+i] = math.Float64frombits(uint64(mark))
-			}
-		}
-		return nil
-	})
-}
-
-// scanRows calls use with exactly the rows of a batch; offset is that of the chunk in it. It may start over.
-func (r *reader) scanRows(
-	ctx context.Context, o object, statement string, batch rows, use func(c engine.DataChunk, offset int) error,
-) error {
-	return r.cache.use(ctx, o, r.fetch, func(path string) error {
-		next := batch.from
-		err := r.scanner.scan(ctx, o, statement, []any{path, batch.from, batch.to}, func(c engine.DataChunk) error {
-			offset := int(next - batch.from)
-			if next += int64(c.Rows()); next > batch.to {
-				return errors.New("rows are repeated")
-			}
-			return use(c, offset)
-		})
-		if err == nil && next < batch.to {
-			err = o.damaged(fmt.Errorf("it has no row %d", next))
-		}
-		return err
-	})
 }
 
 // eachBatch loads the rows of targets, which ascend, and calls use with their indexes in the last batch. Batches end

@@ -16,6 +16,7 @@ const (
 	scansMax  = 16
 
 	codeMemory = "archive_memory"
+	codeScan   = "archive_scan"
 )
 
 // scanner runs statements in a DuckDB instance of its own, which can read only the cache's directory. The instance
@@ -50,7 +51,7 @@ func (s *scanner) scan(
 	case ok && e.IsOutOfMemory():
 		return o.failure(fault.Exhausted, codeMemory, "cannot be scanned for lack of memory; try again", err)
 	}
-	return o.failure(fault.Unavailable, "archive_scan", "cannot be scanned on this node", err)
+	return o.failure(fault.Unavailable, codeScan, "cannot be scanned on this node", err)
 }
 
 func (s *scanner) run(ctx context.Context, statement string, args []any, use func(engine.DataChunk) error) error {

@@ -20,6 +20,9 @@ const (
 	concurrentMax = 16
 )
 
+// fromFile reads the file or the files $1.
+const fromFile = " FROM read_parquet($1, hive_partitioning = false)"
+
 // fromSelected returns the end of a statement: the rows that meet a condition, of the series that selecting describes.
 // The column class has their groups.
 func fromSelected(condition string) string {

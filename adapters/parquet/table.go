@@ -116,7 +116,7 @@ func (t *table) finish() ([]byte, error) {
 	return t.content.Bytes(), err
 }
 
-var errColumnType = errors.New("the column's writer has another type")
+var errColumnType = errors.New("the column has another type")
 
 // texts is a column of strings, stored with a dictionary. It builds the dictionary itself, because the library would
 // hash the string of each row.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
@@ -169,28 +168,6 @@ func (w *dayWriter) endPart(ctx context.Context) error {
 		}
 	}
 	return w.list(p, b.pieces)
-}
-
-// checkEncoding has DuckDB decode a samples file, and compares the result with what b was given. Checksums cannot show
-// a defect of the encoder, and the file will be the only copy.
-func (a *Archive) checkEncoding(ctx context.Context, o object, content []byte, b *partBuilder) error {
-	defer a.cache.discard(o)
-	r := &reader{Archive: a, fetch: func(_ context.Context, _ object, w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	}}
-	var decoded digest
-	var loaded chunk.Samples
-	all := []target{{piece: &piece{samples: rows{0, b.samples.rows}}, spans: metric.Intervals{metric.AllTime}}}
-	err := eachBatch(all, samplesOf, func(batch rows) error { return r.loadSamples(ctx, o, batch, &loaded) },
-		func(_ *target, lo, hi int) error {
-			decoded.add(loaded.Times[lo:hi], loaded.Values[lo:hi])
-			return nil
-		})
-	if err == nil && decoded != b.digest {
-		err = fmt.Errorf("%s does not decode to the samples that were encoded; please report it", o.Name)
-	}
-	return err
 }
 
 // list adds a stored part to the manifest.
