@@ -6,7 +6,8 @@
 // DuckDB lists (listdays.go) and aggregates (aggregatedays.go) whole days a month at a time, from derived monthly files
 // where there are any (monthfiles.go). For the rest a query walks over the days (walk.go), selects series, and reads
 // rollups or samples only where it needs them (read.go). It decodes the files (decode.go) in a local cache
-// (cache.go), and samples are then remembered as chunks (batch.go). DESIGN.md gives the reasons.
+// (cache.go), and samples are then remembered as chunks (batch.go). Counters mostly need only their outlines
+// (outline.go). DESIGN.md gives the reasons.
 package parquet
 
 import (

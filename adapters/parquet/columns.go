@@ -79,6 +79,10 @@ func (f *columnFile) fail(err error) {
 	}
 }
 
+func (f *columnFile) has(column string) bool {
+	return f.reader.MetaData().Schema.ColumnIndexByName(column) >= 0
+}
+
 func (f *columnFile) allRows() rows { return rows{0, f.reader.NumRows()} }
 
 // valueReader is the library's reader of a column in one row group.

@@ -38,6 +38,7 @@ func decodePieces(f *columnFile, within rows) []piece {
 	samplesRow, samples := integers("samples_row"), integers("samples")
 	hoursRow, hours := integers("hours_row"), integers("hours")
 	newestTime, newestValue := integers("newest_time"), numbersOf[float64](f, "newest_value", within)
+	outlines := decodeOutlines(f, within)
 	all := make([]piece, within.len())
 	for i, total := range decodePartials(f, within) {
 		if total.Count() == 0 {
@@ -46,7 +47,7 @@ func decodePieces(f *columnFile, within rows) []piece {
 		all[i] = piece{
 			position: position{Metric: names[i], Key: keys[i]}, first: first[i], last: last[i],
 			samples: rows{samplesRow[i], samplesRow[i] + samples[i]}, hours: rows{hoursRow[i], hoursRow[i] + hours[i]},
-			total: total, newest: point{newestTime[i], newestValue[i]},
+			total: total, newest: point{newestTime[i], newestValue[i]}, outline: outlines[i],
 		}
 	}
 	return all

@@ -113,7 +113,7 @@ func (a *Archive) TakeMonthDamage(v archive.Version) bool {
 func (r *reader) monthly(ctx context.Context, days month) (m monthly, err error) {
 	first := days.first()
 	i := slices.IndexFunc(r.view.Months, func(v archive.Version) bool { return v.Day == first })
-	if i < 0 || len(days) < archive.MonthDaysMin {
+	if i < 0 || (len(days) < archive.MonthDaysMin && !r.sharesMonths) {
 		return m, nil
 	}
 	m.version = r.view.Months[i]

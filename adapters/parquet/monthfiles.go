@@ -15,9 +15,10 @@ import (
 //
 //	series  metric, key, tags, days, finite_days
 //	labels  metric, label, value, days
-//	days    metric, tags (in the order of keys), time, ROLLUP
+//	days    metric, tags (in the order of keys), time, ROLLUP, outline
 //
-// The columns days and finite_days are daySets.
+// The columns days and finite_days are daySets. A days file with outlines has a row for each piece; one without has
+// none for those without finite samples.
 
 // monthFormat is the version of the layout of monthly files. Those of another one are not read.
 const monthFormat = 1

@@ -6,7 +6,9 @@ import (
 	pq "github.com/apache/arrow-go/v18/parquet"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
+	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
 // The three files of a part, all ascending by metric, series key and time:
@@ -14,7 +16,7 @@ import (
 //	samples  metric, tags, time, value, mark
 //	hours    metric, tags, time, ROLLUP
 //	series   metric, tags, key, first_time, last_time, samples_row, samples, hours_row, hours, ROLLUP,
-//	         newest_time, newest_value
+//	         newest_time, newest_value, outline
 //	ROLLUP = count, sum, sum_error, min, max
 //
 // docs/archive.md describes the columns. decode.go reads them.
@@ -35,7 +37,10 @@ type piece struct {
 	samples, hours rows
 	total          aggregate.Partial // of the finite samples
 	newest         point             // the last of them, if there is any
+	outline        string            // see outlineColumn
 }
+
+func (p *piece) day() archive.Day { return archive.DayOf(metric.Timestamp(p.first)) }
 
 // times returns the interval from the first to the last sample.
 func (p *piece) times() metric.Interval { return metric.Interval{From: p.first, To: p.last} }
@@ -98,7 +103,8 @@ type partBuilder struct {
 	pieces   []piece
 	tags     []string // of each piece
 	keyBytes int
-	hour     aggregate.Partial // of the last piece's last hour
+	hour     aggregate.Partial  // of the last piece's last hour
+	outliner rangefunc.Outliner // of the last piece
 	digest   digest
 }
 
@@ -117,7 +123,7 @@ func newPartBuilder() *partBuilder {
 
 // begin starts the piece of a series whose first sample is at a time.
 func (b *partBuilder) begin(where position, tags metric.Tags, at int64) error {
-	if err := b.endHour(); err != nil {
+	if err := b.endPiece(); err != nil {
 		return err
 	}
 	b.pieces = append(b.pieces, piece{
@@ -148,10 +154,20 @@ func (b *partBuilder) add(times []int64, values []float64) error {
 	b.sampleNames.add(p.Metric, b.tags[len(b.tags)-1], len(times))
 	b.sampleTimes.add(times...)
 	b.hour.AddAll(values)
+	b.outliner.Add(times, values)
 	b.digest.add(times, values)
 	p.last = times[len(times)-1]
 	p.samples.to += int64(len(times))
 	return b.samples.added(len(times))
+}
+
+func (b *partBuilder) endPiece() error {
+	err := b.endHour()
+	if outline, ok := b.outliner.Outline(); ok {
+		b.pieces[len(b.pieces)-1].setOutline(outline)
+	}
+	b.outliner = rangefunc.Outliner{}
+	return err
 }
 
 func (b *partBuilder) endHour() error {
@@ -172,7 +188,7 @@ func (b *partBuilder) endHour() error {
 type partFiles struct{ samples, hours, series []byte }
 
 func (b *partBuilder) finish() (files partFiles, err error) {
-	if err := b.endHour(); err != nil {
+	if err := b.endPiece(); err != nil {
 		return files, err
 	}
 	if files.samples, err = b.samples.finish(); err != nil {
@@ -192,8 +208,9 @@ func (b *partBuilder) seriesFile() ([]byte, error) {
 	samplesRow, samples := integers("samples_row", required), integers("samples", required)
 	hoursRow, hours := integers("hours_row", required), integers("hours", required)
 	newestTime, newestValue := timestamps("newest_time", optional), floats("newest_value", optional)
+	outline := &texts{name: outlineColumn}
 	t := newTable(n.metric, n.tags, key, first, last, samplesRow, samples, hoursRow, hours,
-		r.count, r.sum, r.sumError, r.min, r.max, newestTime, newestValue)
+		r.count, r.sum, r.sumError, r.min, r.max, newestTime, newestValue, outline)
 	for i, p := range b.pieces {
 		n.add(p.Metric, b.tags[i], 1)
 		key.add(p.Key, 1)
@@ -206,6 +223,11 @@ func (b *partBuilder) seriesFile() ([]byte, error) {
 		r.add(p.total)
 		newestTime.addIf(p.total.Count() > 0, p.newest.at)
 		newestValue.addIf(p.total.Count() > 0, p.newest.value)
+		// An outline omits stale markers. One at the edge of a part may share its millisecond with a sample of the next.
+		if p.hasOtherValues() && (i == 0 || i == len(b.pieces)-1) {
+			p.outline = ""
+		}
+		outline.add(p.outline, 1)
 		if err := t.added(1); err != nil {
 			return nil, err
 		}

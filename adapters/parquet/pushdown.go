@@ -2,12 +2,14 @@ package parquet
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
+	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // computeSteps reads the days once, in order. The parts of the query take turns, so that the files which they share are
@@ -15,11 +17,14 @@ import (
 func (a *Archive) computeSteps(ctx context.Context, view archive.View, q rangefunc.Query) (rangefunc.Result, error) {
 	stream := rangefunc.NewStream(q, func() error { return context.Cause(ctx) })
 	defer stream.Close()
-	if err := a.newReader(view).prefetching(func(f *prefetcher) error {
+	r := a.newReader(view)
+	r.sharesMonths = true
+	if err := r.prefetching(func(f *prefetcher) error {
 		for days := range slices.Chunk(view.Versions, lookaheadMax) {
 			turn := spanOf(days[0].Day).Hull(spanOf(days[len(days)-1].Day))
 			for i, selector := range q.Samples().Selectors() {
 				feed := feeder{prefetcher: f, stream: stream, index: i, selector: selector, day: archive.DayMin}
+				feed.usesOutlines = q.UsesOutlines(i)
 				if err := feed.read(ctx, turn); err != nil {
 					return err
 				}
@@ -39,39 +44,119 @@ type feeder struct {
 	index    int
 	selector rawdata.Selector
 	day      archive.Day // of the last samples
+
+	usesOutlines bool
+	outlined     [][]target // of the days that monthly files serve, ascending, until they are added
 }
 
-func (f *feeder) read(ctx context.Context, within metric.Interval) error {
+func (f *feeder) read(ctx context.Context, within metric.Interval) (err error) {
 	if f.stream.IsRejected(f.index) {
 		return nil
 	}
 	s := f.selection(f.selector.Metric, f.selector.Matchers, f.selector.Range.Interval().Intersect(within))
 	s.exhaustive = true
-	return f.walk(ctx, s, forward, func(p *part, targets []target) error {
+	days := f.view.Versions
+	if f.usesOutlines {
+		take := func(m monthly) (daySet, error) { return f.takeMonth(ctx, s, m) }
+		if days, err = f.eachMonthly(ctx, &s.within, take); err != nil {
+			return err
+		}
+	}
+	if err := f.withDays(days).walk(ctx, s, forward, func(p *part, targets []target) error {
 		if f.stream.IsRejected(f.index) {
 			s.within = metric.NoTime
 			return nil
 		}
-		targets = slices.DeleteFunc(targets, func(t target) bool { return !t.overlaps(f.selector.Windows) })
+		if err := f.addOutlinedBefore(ctx, targets[0].day()); err != nil {
+			return err
+		}
+		targets = f.prepare(targets)
 		add := func(targets []target) error { return f.add(ctx, p, targets) }
 		if !slices.ContainsFunc(targets, f.needsSamples) {
 			return f.delayWithoutFile(targets, add)
 		}
 		return f.delayReading(ctx, p, targets, add)
-	})
+	}); err != nil {
+		return err
+	}
+	return f.addOutlinedBefore(ctx, math.MaxInt32)
 }
 
-// needsSamples reports whether the total of a target cannot stand for its samples.
+// prepare returns the targets that a range reaches, with the outlines that can stand for their samples.
+func (f *feeder) prepare(targets []target) []target {
+	targets = slices.DeleteFunc(targets, func(t target) bool { return !t.overlaps(f.selector.Windows) })
+	if !f.usesOutlines {
+		return targets
+	}
+	for i := range targets {
+		t := &targets[i]
+		if !t.visible.Covers(t.times()) || t.byRecord || len(t.deleted) > 0 {
+			continue
+		}
+		if o := t.parseOutline(); o != nil && f.stream.TakesOutline(f.index, o) {
+			t.standIn = o
+		}
+	}
+	return targets
+}
+
+// takeMonth puts the days of a month on which all targets have outlines before those of later ones, and returns them.
+func (f *feeder) takeMonth(ctx context.Context, s *selection, m monthly) (taken daySet, _ error) {
+	present := m.metric(s.only()).Days & m.covered
+	if present == 0 {
+		return m.covered, nil
+	}
+	files, err := f.monthPieces(ctx, m, f.selector.Metric)
+	if files == nil {
+		return ^present, err
+	}
+	var outlined [][]target
+	for _, v := range m.days.only(present) {
+		var targets []target
+		for _, pieces := range files {
+			if targets, err = s.appendTargets(targets, pieces[v.Day]); err != nil {
+				return 0, monthObject(m.version).damaged(err)
+			}
+		}
+		targets = f.prepare(targets)
+		if slices.ContainsFunc(targets, f.needsSamples) {
+			continue
+		}
+		taken |= 1 << (v.Day - m.days.first())
+		if len(targets) > 0 {
+			outlined = append(outlined, targets)
+		}
+	}
+	f.outlined = append(outlined, f.outlined...)
+	return taken | ^present, nil
+}
+
+// addOutlinedBefore adds the days of monthly files that come before a day.
+func (f *feeder) addOutlinedBefore(ctx context.Context, day archive.Day) error {
+	add := func(targets []target) error { return f.add(ctx, nil, targets) }
+	for ; len(f.outlined) > 0 && f.outlined[0][0].day() < day; f.outlined = f.outlined[1:] {
+		if err := f.delayWithoutFile(f.outlined[0], add); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// needsSamples reports whether neither the outline nor the total of a target can stand for its samples.
 func (f *feeder) needsSamples(t target) bool {
+	if t.standIn != nil {
+		return false
+	}
 	return !f.stream.TakesTotal(f.index, t.total) || t.hasOtherValues() || !t.spans.Covers(t.times()) ||
 		len(t.deleted) > 0
 }
 
+// add adds targets of one day. Those that need samples are of p.
 func (f *feeder) add(ctx context.Context, p *part, targets []target) error {
 	if f.stream.IsRejected(f.index) {
 		return nil
 	}
-	if day := archive.DayOf(metric.Timestamp(targets[0].first)); day != f.day {
+	if day := targets[0].day(); day != f.day {
 		f.day = day
 		if err := f.stream.Advance(f.index, day.Start()); err != nil {
 			return err
@@ -79,11 +164,22 @@ func (f *feeder) add(ctx context.Context, p *part, targets []target) error {
 	}
 	sampled := targets[:0]
 	for _, t := range targets {
-		if f.needsSamples(t) {
+		var err error
+		switch {
+		case f.needsSamples(t):
 			sampled = append(sampled, t)
-		} else if err := f.stream.AppendTotal(f.index, t.series, t.times(), t.total); err != nil {
+		case t.standIn != nil:
+			workload.Yield(workload.PerSeries)
+			err = f.stream.AppendOutline(f.index, t.series, t.standIn)
+		default:
+			err = f.stream.AppendTotal(f.index, t.series, t.times(), t.total)
+		}
+		if err != nil {
 			return err
 		}
+	}
+	if len(sampled) == 0 {
+		return nil
 	}
 	return f.samples(ctx, p, sampled, func(t *target, times []int64, values []float64) error {
 		return f.stream.Append(f.index, t.series, times, values)

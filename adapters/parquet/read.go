@@ -17,7 +17,7 @@ const batchRows = 2 * groupRows
 // Estimates of memory, without keys.
 const (
 	partBytes   = 640
-	pieceBytes  = 176
+	pieceBytes  = 192
 	rollupBytes = 56
 	stringBytes = 16
 )
@@ -29,6 +29,8 @@ type reader struct {
 	fetch func(ctx context.Context, o object, w io.Writer) error
 	// singlePass is set for copying days, which reads samples only from their files, and does not remember them.
 	singlePass bool
+	// sharesMonths is set if other reads of the query take the other days, so that monthly files pay for even one.
+	sharesMonths bool
 }
 
 func (a *Archive) newReader(view archive.View) *reader {
@@ -68,7 +70,7 @@ func (r *reader) pieces(ctx context.Context, p *part, name string) ([]piece, err
 	return decoded(ctx, r, p.Series, key, func(f *columnFile) (all []piece, bytes int) {
 		all = decodePieces(f, f.rowsOfMetric(name))
 		for i := range all {
-			bytes += pieceBytes + len(all[i].Key)
+			bytes += pieceBytes + len(all[i].Key) + len(all[i].outline)
 		}
 		return all, bytes
 	})

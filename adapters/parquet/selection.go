@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
@@ -88,6 +89,8 @@ type target struct {
 	restSpans metric.Intervals
 	deleted   deletedEvents // do not count, although they are in spans
 	shared    rows          // unless empty, the samples that are worth decoding with those of the piece
+
+	standIn *rangefunc.Outline // unless nil, replaces the samples in a pushdown
 }
 
 // extent returns the span from the first to the last time that counts.

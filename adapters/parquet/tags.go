@@ -3,6 +3,7 @@ package parquet
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -41,6 +42,13 @@ func appendTags(tags []metric.Tag, text string) ([]metric.Tag, error) {
 		tags = append(tags, metric.Tag{Key: key, Value: next()})
 	}
 	return tags, nil
+}
+
+// keyOf returns the key of the series with a name and encoded tags.
+func keyOf(name metric.Metric, text string) (string, error) {
+	list, errDecode := appendTags(nil, text)
+	tags, err := metric.NewTags(list)
+	return string(metric.AppendSeriesKey(nil, name, tags)), errors.Join(errDecode, err)
 }
 
 // tagPointer returns the JSON pointer to a tag. DuckDB would take a bare key such as $x or /a for a path.

@@ -26,7 +26,7 @@ func (a *Archive) WriteMonth(
 	w.month.Version = archive.Version{Day: month(days).first(), Attempt: attempt}
 	w.month.Last = days[len(days)-1].Day
 	err = a.mergePieces(ctx, url, days, func(pieces []piece) error {
-		if b := w.part; b != nil && (int(b.series.rows) >= a.limits.series || b.keyBytes >= a.limits.keyBytes) {
+		if b := w.part; b != nil && b.reached(a.limits) {
 			if err := w.endPart(ctx); err != nil {
 				return err
 			}
@@ -57,8 +57,17 @@ type monthBuilder struct {
 	dayNames        names
 	dayTimes        *numbers[int64]
 	dayRollups      rollups
+	outlines        *texts
 	labels          map[[3]string]daySet // by metric, key and value
 	keyBytes        int
+	outlineBytes    int
+}
+
+// outlineBytesMax ends a monthly part, since its writer holds the outlines of a row group in memory.
+const outlineBytesMax = 16 << 20
+
+func (b *monthBuilder) reached(l partLimits) bool {
+	return int(b.series.rows) >= l.series || b.keyBytes >= l.keyBytes || b.outlineBytes >= outlineBytesMax
 }
 
 func newMonthBuilder(firstMetric string) *monthBuilder {
@@ -67,9 +76,20 @@ func newMonthBuilder(firstMetric string) *monthBuilder {
 		monthPart: monthPart{First: firstMetric}, seriesNames: newNames(), keys: &texts{name: "key"},
 		present: integers("days", required), finite: integers("finite_days", required),
 		dayNames: newNames(), dayTimes: timestamps("time", required), dayRollups: r, labels: map[[3]string]daySet{},
+		outlines: &texts{name: outlineColumn},
 	}
 	b.series = newTable(b.seriesNames.metric, b.keys, b.seriesNames.tags, b.present, b.finite)
-	b.days = newTable(b.dayNames.metric, b.dayNames.tags, b.dayTimes, r.count, r.sum, r.sumError, r.min, r.max)
+	b.days = newTable(
+		b.dayNames.metric,
+		b.dayNames.tags,
+		b.dayTimes,
+		r.count,
+		r.sum,
+		r.sumError,
+		r.min,
+		r.max,
+		b.outlines,
+	)
 	return b
 }
 
@@ -86,15 +106,16 @@ func (w *monthWriter) add(pieces []piece) error {
 	b, tags := w.part, encodeTags(series.Tags())
 	var present, finite daySet
 	for _, p := range pieces {
-		day := archive.DayOf(metric.Timestamp(p.first))
+		day := p.day()
 		present |= 1 << (day - w.month.Day)
-		if p.total.Count() == 0 {
-			continue
+		if p.total.Count() > 0 {
+			finite |= 1 << (day - w.month.Day)
 		}
-		finite |= 1 << (day - w.month.Day)
 		b.dayNames.add(name, tags, 1)
 		b.dayTimes.add(int64(day.Start()))
 		b.dayRollups.add(p.total)
+		b.outlines.add(p.outline, 1)
+		b.outlineBytes += len(p.outline)
 		if err := b.days.added(1); err != nil {
 			return err
 		}

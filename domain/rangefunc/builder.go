@@ -40,7 +40,9 @@ type Series struct {
 	// be nil. They are allowed in a query of one step whose range covers the span, if Function.HasMiddle.
 	Middle, NewMiddle *Middle
 
-	omitted int // further samples for which the points in Columns stand, see Stream.AppendTotal
+	// The points in Columns may stand for further samples: omitted ones in a single range, or else omissions.
+	omitted   int
+	omissions []omission
 }
 
 // hasCounts reports whether each point of the series is a number of samples, see points.mergeRollups.
@@ -103,6 +105,7 @@ func (b *Builder) add(part int, s Series, steps Steps, scratch *Scratch, ended f
 		s.NewMiddle.fill(&w.points, p.Function, s.hasCounts(p.Function))
 	}
 	w.omitted = s.omitted
+	w.omissions = omissions{list: s.omissions}
 	if s.Middle != nil {
 		if !s.Middle.isFinite() {
 			t.reject()

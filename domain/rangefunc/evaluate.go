@@ -22,12 +22,13 @@ type window struct {
 	at          int64    // its inclusive end
 	first, next int
 	stride      int // how far next last moved
-	omitted     int // samples in the window that are not among its points, see Middle
+	omitted     int // samples in the window that are not among its points, see Middle and Outline
 
-	slide   slide
-	events  events
-	scratch []float64
-	row     []float64
+	omissions omissions
+	slide     slide
+	events    events
+	scratch   []float64
+	row       []float64
 }
 
 // Scratch is reusable memory for computing one series after another, also across queries. It is not safe for concurrent
@@ -83,10 +84,12 @@ func (w *window) liveSteps(q *Query) (first, next int) {
 // moveTo moves the end of the window forward to a millisecond.
 func (w *window) moveTo(at int64) {
 	end := (at+1)*microsPerMilli - 1
+	start := end - w.width*microsPerMilli
 	w.at = at
 	next := afterWithGuess(w.times, w.next, w.stride, end)
 	w.next, w.stride = next, next-w.next
-	w.first = afterWithGuess(w.times[:w.next], w.first, w.stride, end-w.width*microsPerMilli)
+	w.first = afterWithGuess(w.times[:w.next], w.first, w.stride, start)
+	w.omitted += w.omissions.moveTo(start, end)
 }
 
 // afterWithGuess is like after, but first tries the index i+guess, because with regular samples each step advances

@@ -1,6 +1,10 @@
 package rangefunc
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
 
 // Rollup summarizes all samples of a series in one hour. They are finite, none is -0, and no two are in the same
 // millisecond.
@@ -28,14 +32,19 @@ func (q Query) UsesRollups(part int) bool {
 // SplitsHour reports whether a range of a part covers only some of the hour that begins at start. A rollup cannot
 // replace the samples of such an hour.
 func (q Query) SplitsHour(part int, start int64) bool {
-	p := &q.parts[part]
+	return q.splits(part, metric.Interval{From: start, To: start + hourMicros - 1})
+}
+
+// splits reports whether a range of a part covers only some of a span.
+func (q Query) splits(part int, span metric.Interval) bool {
+	p, start := &q.parts[part], span.From
 	end := (p.First + 1) * microsPerMilli
 	for _, edge := range [...]int64{end - p.Range.Milliseconds()*microsPerMilli, end} {
 		if step := q.step * microsPerMilli; q.steps > 1 && edge <= start {
 			// the first such edge after start, if there is one
 			edge += min((start-edge)/step+1, int64(q.steps-1)) * step
 		}
-		if edge > start && edge < start+hourMicros {
+		if edge > start && edge <= span.To {
 			return true
 		}
 	}

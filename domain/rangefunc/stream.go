@@ -40,8 +40,10 @@ type tail struct {
 	columns []rawdata.Column // none is empty
 	samples int
 	middle  *Middle // stands for the samples before columns, or is nil
-	omitted int     // see Series
 	charged int64
+
+	omitted   int // see Series
+	omissions []omission
 }
 
 // NewStream returns an empty stream, which must be closed. See Builder.Add for ended.
@@ -96,9 +98,7 @@ func (s *Stream) AppendTotal(part int, series metric.Series, times metric.Interv
 	case (f == SumOverTime || f == AvgOverTime) && parts.Count > 1:
 		at, values = []int64{times.From, times.To}, []float64{parts.Sum, parts.Compensation}
 	}
-	omitted := int(parts.Count) - len(at)
-	s.parts[part].of(series).omitted += omitted
-	s.builder.tables[part].SamplesRead += int64(omitted)
+	s.omit(part, series, omission{at: times.From, samples: int(parts.Count) - len(at)})
 	return s.Append(part, series, at, values)
 }
 
@@ -228,7 +228,8 @@ func (s *Stream) compute(part int, t *tail, next int) error {
 	}
 	steps := Steps{First: t.next, Next: next}
 	t.next = next
-	series := Series{Tags: t.series.Tags(), Columns: t.columns, Middle: t.middle, omitted: t.omitted}
+	series := Series{Tags: t.series.Tags(), Columns: t.columns, Middle: t.middle}
+	series.omitted, series.omissions = t.omitted, t.omissions
 	return s.builder.add(part, series, steps, &s.scratch, s.ended)
 }
 
@@ -254,7 +255,7 @@ func (all *tails) of(series metric.Series) *tail {
 }
 
 func (t *tail) bytes() int64 {
-	n := int64(tailBytes + len(t.series.Key()) + t.samples*rawdata.SampleBytes)
+	n := int64(tailBytes + len(t.series.Key()) + t.samples*rawdata.SampleBytes + len(t.omissions)*omissionBytes)
 	if t.middle != nil {
 		n += t.middle.Bytes()
 	}
@@ -275,6 +276,7 @@ func (t *tail) dropBefore(at int64) {
 		*first = first.Slice(first.From(0, at), first.Len())
 	}
 	t.samples = rawdata.LenOf(t.columns)
+	t.omissions = slices.DeleteFunc(t.omissions, func(o omission) bool { return o.at < at })
 }
 
 func copyOf(c rawdata.Column) rawdata.Column {

@@ -32,6 +32,7 @@ const (
 	// The four hours of random samples are stretched to historyDays, of which the last localDays stay in the shards.
 	historyDays, localDays = 14, 4
 	comparedStats          = 20
+	comparedCharts         = 4
 	tokenOfOneCenter       = "token-that-reads-only-dc-d1"
 )
 
@@ -59,8 +60,8 @@ type archivedCluster struct {
 	stats      []adapter.Query
 }
 
-// TestStatsAcrossTheArchiveAgreeWithPrometheus repeats random instant queries of archived and local days,
-// while samples are deleted, and days are reopened and archived again. With -release, one worker runs that.
+// TestStatsAcrossTheArchiveAgreeWithPrometheus repeats random instant queries and charts by days, of archived and local
+// days, while samples are deleted, and days are reopened and archived again. With -release, one worker runs that.
 func TestStatsAcrossTheArchiveAgreeWithPrometheus(t *testing.T) {
 	t.Parallel()
 	seed := testseed.Get(t)
@@ -78,6 +79,9 @@ func TestStatsAcrossTheArchiveAgreeWithPrometheus(t *testing.T) {
 	randomFill(t, seed, stretched{&remoteWriter{t: t, to: c.nodes[0].Client}, begin})
 	for range testseed.Cases(t, comparedStats) {
 		c.stats = append(c.stats, c.stat())
+	}
+	for range testseed.Cases(t, comparedCharts) {
+		c.stats = append(c.stats, c.dailyChart())
 	}
 	c.archive(fmt.Sprintf(`{"url":%q,"after":"2d","keep_local":"%dd","start":true}`, store.URL("archive"), localDays))
 	c.compareStats("archived")
@@ -137,6 +141,13 @@ func (c *archivedCluster) stat() adapter.Query {
 		text = fmt.Sprintf("%s by (rack) (%s)", c.one("sum", "avg", "min", "max", "count"), text)
 	}
 	return adapter.Query{Text: text, Start: end, End: end}
+}
+
+// dailyChart returns a function of counters at each midnight.
+func (c *archivedCluster) dailyChart() adapter.Query {
+	text := fmt.Sprintf(`%s(requests_total{__unit__="",__type__=""}[%s])`, c.one("rate", "increase", "delta", "resets"),
+		c.one("1d", "1d", "1d15s", "3d"))
+	return adapter.Query{Text: text, Start: c.boundary.Add(-historyDays * day), End: c.boundary.Add(day), Step: day}
 }
 
 // compareStats sends each query three times, of which the last is reused, as the admin and with a restricted token.
