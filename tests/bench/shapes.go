@@ -50,7 +50,7 @@ func (o options) chosenShapes() (chosen []scrape.Shape, err error) {
 
 // otherShapes returns the names of the shapes that are not in scrape.Shapes.
 func otherShapes() []string {
-	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape, basicShape}
+	names := []string{monthShape, hostsShape, agedShape, everydayShape, historyShape, basicShape, firstYearShape}
 	names = append(names, refreshShapes...)
 	for _, s := range cardinalityShapes {
 		names = append(names, s.name)
@@ -86,6 +86,9 @@ func measureShapes(ctx context.Context, o options, folder string, out io.Writer)
 	}
 	if err == nil && (o.shapes == "all" || slices.Contains(strings.Split(o.shapes, ","), agedShape)) {
 		err = measureAged(ctx, o, folder, out)
+	}
+	if err == nil && slices.Contains(strings.Split(o.shapes, ","), firstYearShape) {
+		err = measureFirstYear(ctx, o, folder, out)
 	}
 	if err == nil && slices.Contains(strings.Split(o.shapes, ","), everydayShape) {
 		err = measureEveryday(ctx, o, folder, out)

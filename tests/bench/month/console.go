@@ -73,6 +73,9 @@ var (
 		[]string{`avg(avg_over_time(disk_used_gigabytes[$__range]))`},
 		Similar,
 	}
+	YearByDays = Dashboard{
+		"increase by days", 365 * day, day, []string{`sum by (zone) (increase(requests_total[1d]))`}, Similar,
+	}
 	YearIncrease = Dashboard{
 		"year's increase", 365 * day, 0, []string{`sum by (zone) (increase(requests_total[$__range]))`}, Similar,
 	}
