@@ -15,8 +15,8 @@ const batchFormat = "chunks 1"
 
 var sampleBuffers = sync.Pool{New: func() any { return new(chunk.Samples) }}
 
-// batchReader reads batches of one samples file. It decodes each once; then it is remembered as a list of chunks,
-// in memory and on disk. These have all rows of the batch, also hidden ones, so they are as immutable as the file.
+// batchReader reads batches of one samples file. A decoded one is remembered as a list of chunks, in memory and on
+// disk. These have all rows of the batch, also hidden ones, so they are as immutable as the file.
 type batchReader struct {
 	*reader
 	file    object
@@ -78,6 +78,9 @@ func (b *batchReader) load(ctx context.Context, batch rows) error {
 		return decodeFile(b.file, path, func(f *columnFile) { b.decodeSamples(f, batch, b.buffer) })
 	}); err != nil || b.singlePass {
 		return err
+	}
+	if b.keepsResult && !b.memo.missesAgain(batchKey(b.file, batch)) {
+		return nil
 	}
 	chunks := encodeBatch(b.buffer)
 	b.memo.putBatch(batchKey(b.file, batch), chunks)

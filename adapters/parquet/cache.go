@@ -212,10 +212,13 @@ func (f *cachedFile) isIntact(o object) bool {
 // download replaces the file by one with a new name, of which DuckDB has cached nothing.
 func (f *cachedFile) download(ctx context.Context, directory string, o object, fetch fetcher) error {
 	f.remove()
-	if err := lockedfs.MkdirAll(directory, 0o750); err != nil {
-		return err
-	}
 	file, err := lockedfs.CreateTemp(directory, o.Checksum+"-")
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := lockedfs.MkdirAll(directory, 0o750); err != nil {
+			return err
+		}
+		file, err = lockedfs.CreateTemp(directory, o.Checksum+"-")
+	}
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func decodeFile(o object, path string, decode func(*columnFile)) (err error) {
 }
 
 func (f *columnFile) open(source *os.File) {
-	properties := pq.NewReaderProperties(nil)
+	properties := pq.NewReaderProperties(&pageBuffers)
 	properties.MaxUncompressedPageSize = decodedPageBytesMax
 	if f.reader, f.err = file.NewParquetReader(source, file.WithReadProps(properties)); f.err != nil {
 		return

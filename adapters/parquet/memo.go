@@ -31,7 +31,7 @@ type memo struct {
 		batches, others shelf
 		// Blocks of steps give way only to each other, see memosteps.go.
 		steps    shelf
-		requests uint64            // for blocks, so far
+		requests uint64            // for blocks and batches, so far
 		missed   map[uint64]uint64 // the number of the last request that found nothing, by the hash of its key
 	}
 }

@@ -9,7 +9,7 @@ import (
 const (
 	// Blocks of steps together take at most 1/stepsDivisor of the memo.
 	stepsDivisor = 4
-	// missedMax bounds the blocks whose requests are remembered without their results.
+	// missedMax bounds the blocks and batches whose requests are remembered without their results.
 	missedMax = 1 << 15
 )
 
@@ -44,13 +44,27 @@ func (m *memo) getSteps(name []byte) stepsLookup {
 		kept.used = m.mu.requests
 		return l
 	}
-	hash := maphash.String(keySeed, l.key.checksum)
-	l.previous = m.mu.missed[hash]
+	l.previous = m.missLocked(l.key)
+	return l
+}
+
+// missLocked notes that the last request has not found a key. It returns the number of the previous such one, or 0.
+func (m *memo) missLocked(key memoKey) (previous uint64) {
+	hash := maphash.Comparable(keySeed, key)
+	previous = m.mu.missed[hash]
 	if len(m.mu.missed) >= missedMax {
 		clear(m.mu.missed)
 	}
 	m.mu.missed[hash] = m.mu.requests
-	return l
+	return previous
+}
+
+// missesAgain notes a request that has not found a key, and reports whether it is not the first.
+func (m *memo) missesAgain(key memoKey) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.requests++
+	return m.missLocked(key) > 0
 }
 
 // putSteps keeps the result of a lookup if there is room. A block that was used since its previous request does not

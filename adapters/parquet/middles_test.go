@@ -68,7 +68,8 @@ func TestMiddlesOfWholeDaysNeedNoSamples(t *testing.T) {
 		for run := range 3 {
 			table := f.chained(t.Context(), ofFirstDays(function))
 			got, read := table.Groups[0].Extremes[0], f.store.reads("samples-")
-			if got != want || read > files || (table.SamplesRead == 0) != (run == 2) {
+			isKept := run == 2 || (run == 1 && function == rangefunc.Resets)
+			if got != want || read > files || (table.SamplesRead == 0) != isKept {
 				t.Errorf("function %d, run %d: %v from %d samples, after %d files; want %v after %d",
 					function, run, got, table.SamplesRead, read, want, files)
 			}

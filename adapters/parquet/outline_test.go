@@ -272,3 +272,24 @@ func outlineBytes(tb testing.TB, content []byte) (bytes int64) {
 	}))
 	return bytes
 }
+
+func TestCountersWithoutOutlinesKeepTheirResultFirst(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, Options{})
+	for d := range archive.Day(3) {
+		f.write(t, someDay+d, sourceOf(regular("m", someDay+d, 48)))
+		f.ageDay(&f.view.Versions[d])
+	}
+	decodes := f.countDecodes()
+	expect := func(when string, function rangefunc.Function, want int32) {
+		t.Helper()
+		must(f.ArchivePushdown(t.Context(), f.view, daily(function, 2)))
+		if got := decodes.Swap(0); got != want {
+			t.Errorf("%s: %d batches were decoded, want %d", when, got, want)
+		}
+	}
+	expect("at first", rangefunc.Rate, 3)
+	expect("the same query", rangefunc.Rate, 0)
+	expect("a second query", rangefunc.Increase, 3)
+	expect("a third query", rangefunc.Resets, 0)
+}

@@ -19,6 +19,7 @@ func (a *Archive) computeSteps(ctx context.Context, view archive.View, q rangefu
 	defer stream.Close()
 	r := a.newReader(view)
 	r.sharesMonths = true
+	r.keepsResult = isKeptAtFirst(q)
 	if err := r.prefetching(func(f *prefetcher) error {
 		for days := range slices.Chunk(view.Versions, lookaheadMax) {
 			turn := spanOf(days[0].Day).Hull(spanOf(days[len(days)-1].Day))

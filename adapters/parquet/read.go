@@ -31,6 +31,8 @@ type reader struct {
 	singlePass bool
 	// sharesMonths is set if other reads of the query take the other days, so that monthly files pay for even one.
 	sharesMonths bool
+	// keepsResult is set if the query's result is remembered. Samples then are only if they were decoded before.
+	keepsResult bool
 }
 
 func (a *Archive) newReader(view archive.View) *reader {

@@ -74,7 +74,7 @@ func (a *Archive) joinComputed(
 }
 
 // computeBlocks computes q, which has exactly the steps of blocks, in one pass. It remembers those that were requested
-// before.
+// before, or are going to be again.
 func (a *Archive) computeBlocks(
 	ctx context.Context, view archive.View, q rangefunc.Query, blocks []stepBlock,
 ) (rangefunc.Result, error) {
@@ -83,7 +83,7 @@ func (a *Archive) computeBlocks(
 		return nil, err
 	}
 	for _, b := range blocks {
-		if !b.past.isRepeated() {
+		if !b.past.isRepeated() && !isKeptAtFirst(q) {
 			continue
 		}
 		first := blocks[0].steps.First
@@ -93,6 +93,19 @@ func (a *Archive) computeBlocks(
 		}
 	}
 	return result, nil
+}
+
+// isKeptAtFirst reports whether the result of q is remembered from its first request on. It is for counters by whole
+// days, which stay in place while a dashboard's range moves, and are far smaller than their samples.
+func isKeptAtFirst(q rangefunc.Query) bool {
+	for i, s := range q.Samples().Selectors() {
+		from := s.Range.From()
+		isWholeBlock := q.Parts()[i].Aggregation == rangefunc.Middles && from == archive.DayOf(from).Start()
+		if !q.UsesOutlines(i) || (q.Steps() == 1 && !isWholeBlock) {
+			return false
+		}
+	}
+	return true
 }
 
 // lookUpSteps divides the steps of q into blocks. Each is named by all that its result depends on, so none is ever
