@@ -158,7 +158,7 @@ bench-refresh: build $(PEER) ## measure new and refreshed dashboards and an SLO 
 
 .PHONY: bench-refresh-aged
 bench-refresh-aged: build $(PEER) ## the same for panels of replaced pods and of an archived year
-	$(GO) run ./tests/bench -shapes refresh-pods,refresh-year,refresh-year-s3 -peer $(PEER) $(BENCH)
+	$(GO) run ./tests/bench -shapes refresh-pods,refresh-year,refresh-year-s3,first-year -peer $(PEER) $(BENCH)
 
 .PHONY: bench-everyday
 bench-everyday: build $(PEER) ## measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes

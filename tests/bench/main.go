@@ -4,8 +4,9 @@
 // Without -shapes it measures one node and three with hosts that report ten metrics every ten seconds (package
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
 // month of that (package month, month.go), their refreshes (refresh.go), a year with an archive (package aged,
-// aged.go), many series (cardinality.go), a few scraped hosts (everyday.go), single requests of the basic API
-// (basic.go), or how costs grow with the days in a shard (history.go). docs/performance.md has the results.
+// aged.go) and its first views (firstyear.go), many series (cardinality.go), a few scraped hosts (everyday.go), single
+// requests of the basic API (basic.go), or how costs grow with the days in a shard (history.go). docs/performance.md
+// has the results.
 package main
 
 import (
