@@ -1,5 +1,5 @@
 // Package postgres serves read-only SQL over PostgreSQL's wire protocol. It turns messages into calls of
-// inbound.Statements; the SQL itself is translated in the sandbox, by adapters/sql/duck.
+// inbound.Statements; the SQL itself is translated in the sandbox, by adapters/sql/pgdialect.
 //
 // A connection passes through these files:
 //

@@ -185,7 +185,7 @@ func (j *judge) differenceOverHTTP(forms []string) string {
 
 func TestCatalogHasAllColumns(t *testing.T) {
 	j := newJudge(t)
-	catalog, err := os.ReadFile("../../adapters/sql/duck/postgres/catalog.sql")
+	catalog, err := os.ReadFile("../../adapters/sql/pgdialect/library/catalog.sql")
 	must(t, err)
 	for _, found := range regexp.MustCompile(`CREATE (?:VIEW|TABLE) ([\w.]+)`).FindAllSubmatch(catalog, -1) {
 		columns := func(conn *pgconn.PgConn) (names []string) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -21,7 +22,7 @@ const aggregateFunction = "aggregate"
 // argument numbers the calls.
 const aggregateTable = "aggregate_table"
 
-// The columns that aggregate() has with windows, besides columnTime.
+// The columns that aggregate() has with windows, besides tree.ColumnTime.
 const (
 	columnWindowEnd  = "window_end"
 	columnPartial    = "partial"
@@ -29,104 +30,105 @@ const (
 )
 
 // columnParameters are the comma-separated parameters of GET /aggregate whose values name columns.
-var columnParameters = setOf("agg group_by")
+var columnParameters = tree.SetOf("agg group_by")
 
-// replaceAggregateCalls turns the calls of aggregate() into those of aggregateTable. It returns the tree of the
-// statement to run, and sets its SQL.
-func (r *run) replaceAggregateCalls(parsed node) (node, error) {
-	items := tableCalls(parsed, aggregateFunction)
+// replaceAggregateCalls turns the calls of aggregate() into those of aggregateTable.
+func (ts *tableSet) replaceAggregateCalls() error {
+	parsed := ts.stmt.Root
+	items := tree.TableCalls(parsed, aggregateFunction)
 	if len(items) == 0 {
-		return parsed, nil
+		return nil
 	}
-	if err := r.keepNames(parsed, func(n node) bool { return n.text(keyType) == typeTableFunction }); err != nil {
-		return nil, err
+	if err := ts.stmt.KeepNames(parsed, tree.OfKind(tree.KindTableFunction)); err != nil {
+		return err
 	}
-	r.localStarts = namesLocalStart(parsed)
+	ts.localStarts = namesLocalStart(parsed)
 	for i, item := range items {
-		call := item.child(keyFunction)
-		arguments := nodes(call.list(keyChildren))
+		call := item.TableCall()
+		arguments := call.Args()
 		sql, err := aggregateCall(arguments, i)
 		if err != nil {
-			return nil, at(fault.From(err), item.text(position))
+			return tree.At(fault.From(err), item.Position())
 		}
-		replacement, err := r.substitute(sql, arguments)
-		if err != nil {
-			return nil, err
+		if err := ts.stmt.ReplaceExpression(call, sql, arguments...); err != nil {
+			return err
 		}
-		call.replaceWith(replacement)
 		name := aggregateFunction
 		if len(items) > 1 { // DuckDB rejects a join of two tables with one name.
 			name += "_" + strconv.Itoa(i+1)
 		}
-		item[keyAlias] = cmp.Or(item.text(keyAlias), name)
+		item.SetAlias(cmp.Or(item.Alias(), name))
 	}
-	return r.replace(parsed)
+	return ts.stmt.Replace(parsed)
 }
 
 // namesLocalStart reports whether a statement refers to columnLocalStart, and not to a column of its own with that name.
-func namesLocalStart(parsed node) bool {
-	defines := func(n node) bool {
-		return (sameName(n.text(keyAlias), columnLocalStart) && !namesColumn(n, columnLocalStart)) ||
-			listsName(n, keyColumnNameAlias, columnLocalStart) || listsName(n, keyAliases, columnLocalStart)
+func namesLocalStart(parsed *tree.Node) bool {
+	defines := func(n *tree.Node) bool {
+		return (tree.SameName(n.Alias(), columnLocalStart) && !tree.NamesColumn(n, columnLocalStart)) ||
+			tree.HasName(n.ColumnAliases(), columnLocalStart)
 	}
-	return namesColumn(parsed, columnLocalStart) && len(parsed.find(defines)) == 0
+	return tree.NamesColumn(parsed, columnLocalStart) && !parsed.Contains(defines)
 }
 
-var errAggregateUsage = fault.New(fault.Invalid, CodeInvalid, "aggregate() takes a metric and then named arguments, "+
+var errAggregateUsage = tree.Invalid("aggregate() takes a metric and then named arguments, " +
 	"as in aggregate('cpu_usage', agg := 'max', every := '1h')")
 
 // aggregateCall returns the call of aggregateTable for the arguments of aggregate(), which it has as $1, $2 and so on.
-func aggregateCall(arguments []node, number int) (sql string, err error) {
+func aggregateCall(arguments []*tree.Node, number int) (sql string, err error) {
 	if len(arguments) == 0 {
 		return "", errAggregateUsage
 	}
 	pairs := make([]string, len(arguments))
 	for i, argument := range arguments {
-		name := argument.text(keyAlias)
+		name := argument.Alias()
 		switch {
 		case name == "" && i > 0:
 			return "", errAggregateUsage
-		case columnParameters[foldCase(name)] && len(argument.find(isParameter)) > 0:
-			return "", fault.Newf(fault.Invalid, CodeInvalid,
+		case columnParameters[tree.FoldCase(name)] && argument.Contains(tree.IsParameter):
+			return "", tree.Invalidf(
 				"%s names columns of aggregate(), so it cannot be a parameter; write it into the statement", name)
 		}
-		pairs[i] = quoteString(cmp.Or(name, "metric")) + ", $" + strconv.Itoa(i+1)
+		pairs[i] = tree.QuoteString(cmp.Or(name, "metric")) + ", $" + strconv.Itoa(i+1)
 	}
 	return aggregateTable + "(row(" + strings.Join(pairs, ", ") + "), " + strconv.Itoa(number) + ")", nil
 }
 
 // bindAggregate has the nodes compute a call of aggregate(), and caches the result.
-func (r *run) bindAggregate(arguments []mapping.Value) (*table, error) {
-	parameters, err := r.aggregateParameters(arguments[0])
+func (ts *tableSet) bindAggregate(arguments []mapping.Value) (*table, error) {
+	parameters, err := ts.aggregateParameters(arguments[0])
 	if err != nil {
 		return nil, err
 	}
 	query := parameters.Encode()
-	if t := r.aggregates[query]; t != nil {
+	if t := ts.aggregates[query]; t != nil {
 		return t, nil
 	}
-	response, err := r.do(wire.Request{
+	response, err := ts.link.do(wire.Request{
 		AggregateTable: &wire.AggregateTable{
-			Query: query, Now: r.now, OnlyColumns: r.format == statement.Schema, LocalStarts: r.localStarts,
+			Query:       query,
+			Now:         ts.start.Now,
+			OnlyColumns: ts.start.Format == statement.Schema,
+			LocalStarts: ts.localStarts,
 		},
-		BytesMax: r.heldBytesLeft.Load(),
+		BytesMax: ts.link.heldBytesLeft.Load(),
 	})
 	if err != nil {
 		return nil, err
 	}
-	r.hold(response.Series)
+	ts.link.hold(response.Series)
 	for _, warning := range response.Warnings {
-		r.warn(warning)
+		ts.notices.warn(warning)
 	}
-	t := heldTable(r.aggregateColumns(response.Layout), response.Series)
+	t := heldTable(ts.aggregateColumns(response.Layout), response.Series)
 	t.kind, t.zone = aggregateFunction, parameters.Get("timezone")
-	r.aggregates[query] = t
-	r.steps = append(r.steps, aggregateStep(query, t.rows))
+	ts.aggregates[query] = t
+	ts.steps = append(ts.steps, aggregateStep(query, t.rows))
 	return t, nil
 }
 
 // aggregateColumns returns the columns of aggregate(), whose series wire.AggregateTable describes.
-func (r *run) aggregateColumns(layout wire.Layout) []column {
+func (ts *tableSet) aggregateColumns(layout wire.Layout) []column {
 	var window, values []column
 	for i, f := range layout.Aggregations {
 		c := column{name: f.String(), kind: mapping.TypeDouble, measure: i + 1, nanIsNull: true}
@@ -137,15 +139,15 @@ func (r *run) aggregateColumns(layout wire.Layout) []column {
 	}
 	if layout.HasWindows {
 		window = []column{
-			{name: columnTime, kind: mapping.TypeTimestamp},
+			{name: tree.ColumnTime, kind: mapping.TypeTimestamp},
 			{name: columnWindowEnd, kind: mapping.TypeTimestamp, measure: len(layout.Aggregations) + 1},
 		}
 		values = append(values, column{name: columnPartial, kind: mapping.TypeBoolean})
 	}
 	// Tags called time and value have the same names as in their metric's table.
 	tags := tagColumns(layout.GroupBy, slices.Concat(columnsOf(nil), window, values))
-	isTaken := slices.ContainsFunc(tags, func(c column) bool { return sameName(c.name, columnLocalStart) })
-	if r.localStarts && layout.HasWindows && !isTaken {
+	isTaken := slices.ContainsFunc(tags, func(c column) bool { return tree.SameName(c.name, columnLocalStart) })
+	if ts.localStarts && layout.HasWindows && !isTaken {
 		values = append(values,
 			column{name: columnLocalStart, kind: mapping.TypeTimestamp, measure: len(layout.Aggregations) + 2})
 	}

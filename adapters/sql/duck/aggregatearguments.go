@@ -11,17 +11,18 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
 // aggregateParameters converts the argument of aggregateTable to parameters of GET /aggregate. The node checks them.
-func (r *run) aggregateParameters(row mapping.Value) (url.Values, error) {
+func (ts *tableSet) aggregateParameters(row mapping.Value) (url.Values, error) {
 	parameters, hasZoneless := url.Values{}, false
 	for i := range mapping.StructTypeChildCount(mapping.GetValueType(row)) / 2 {
 		name, value := mapping.GetStructChild(row, 2*i), mapping.GetStructChild(row, 2*i+1)
-		err := r.addParameter(parameters, mapping.GetVarchar(name), value)
+		err := ts.addParameter(parameters, mapping.GetVarchar(name), value)
 		hasZoneless = hasZoneless || isZoneless(typeOfValue(value))
 		mapping.DestroyValue(&name)
 		mapping.DestroyValue(&value)
@@ -29,17 +30,17 @@ func (r *run) aggregateParameters(row mapping.Value) (url.Values, error) {
 			return nil, err
 		}
 	}
-	if r.zone != zoneUTC && !parameters.Has("timezone") {
-		parameters.Set("timezone", r.zone)
+	if ts.zone != tree.ZoneUTC && !parameters.Has("timezone") {
+		parameters.Set("timezone", ts.zone)
 	}
-	if hasZoneless && !r.instants && cmp.Or(parameters.Get("timezone"), zoneUTC) != zoneUTC {
+	if hasZoneless && !ts.instants && cmp.Or(parameters.Get("timezone"), tree.ZoneUTC) != tree.ZoneUTC {
 		return nil, errAmbiguousTimestamp
 	}
 	return parameters, nil
 }
 
 // errAmbiguousTimestamp is for DuckDB's dialect, in which both UTC and local times are a TIMESTAMP.
-var errAmbiguousTimestamp = fault.New(fault.Invalid, CodeInvalid, "aggregate(): beside timezone, a TIMESTAMP could be "+
+var errAmbiguousTimestamp = tree.Invalid("aggregate(): beside timezone, a TIMESTAMP could be " +
 	"a local time or UTC; cast it with ::TEXT for local time, ::DATE for a whole local day, or ::TIMESTAMPTZ for UTC")
 
 // standIns replace the values of these parameters in a statement that is only described, where $1 has an arbitrary
@@ -47,9 +48,9 @@ var errAmbiguousTimestamp = fault.New(fault.Invalid, CodeInvalid, "aggregate(): 
 var standIns = map[string]string{"metric": "any", "window": "1h"}
 
 // addParameter adds an argument of aggregate().
-func (r *run) addParameter(to url.Values, argument string, value mapping.Value) error {
+func (ts *tableSet) addParameter(to url.Values, argument string, value mapping.Value) error {
 	name := parameterName(argument)
-	if r.format == statement.Schema && !columnParameters[name] {
+	if ts.start.Format == statement.Schema && !columnParameters[name] {
 		if text, matters := standIns[name]; matters {
 			to.Add(name, text)
 		}
@@ -85,14 +86,14 @@ func argumentHint(text string) string {
 // parameterName returns the API's name for an argument. Only the key of a tag is case-sensitive.
 func parameterName(argument string) string {
 	if prefix, key, isTag := strings.Cut(argument, "."); isTag {
-		return foldCase(prefix) + "." + key
+		return tree.FoldCase(prefix) + "." + key
 	}
 	for parameter, name := range wire.ArgumentNames {
-		if sameName(argument, name) {
+		if tree.SameName(argument, name) {
 			return parameter
 		}
 	}
-	return foldCase(argument)
+	return tree.FoldCase(argument)
 }
 
 // textsOf returns the value of an argument as the API spells it, or the elements of a list or of a row, such as
@@ -154,9 +155,9 @@ func textOf(value mapping.Value) string {
 // durationText returns an interval in the units of the API, or "" if they cannot express it.
 func durationText(interval mapping.Interval) string {
 	months, days, micros := mapping.IntervalMembers(&interval)
-	millis := int64(days)*(day/millisecond) + micros/millisecond
+	millis := int64(days)*(tree.Day/tree.Millisecond) + micros/tree.Millisecond
 	switch {
-	case micros%millisecond != 0, months < 0 && millis != 0: // the API's sign applies to all parts
+	case micros%tree.Millisecond != 0, months < 0 && millis != 0: // the API's sign applies to all parts
 		return ""
 	case months == 0:
 		return fmt.Sprintf("%dms", millis)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -80,11 +81,11 @@ func TestAllowedMacrosCallAllowedFunctions(t *testing.T) {
 	} {
 		for _, macro := range macros {
 			name, definition, _ := strings.Cut(macro, " ")
-			if policy()[listEntry{kind, name}] != "" || isHistogram(name) {
-				// nameTables checks the table that histogram reads
+			if policy()[listEntry{kind, name}] != "" || tree.IsHistogram(name) {
+				// tree.NameTables checks the table that histogram reads
 				continue
 			}
-			parsed, err := i.parse(definition)
+			parsed, err := i.trees.Parse(definition)
 			if err == nil {
 				err = i.rejectCalls(parsed)
 			}
@@ -141,7 +142,7 @@ func TestRejectedFunctions(t *testing.T) {
 		"SELECT finalize(sum(1) EXPORT_STATE)":                                         "finalize",
 		"SELECT sum(1) EXPORT_STATE":                                                   "sum",
 	} {
-		parsed, err := i.parse(text)
+		parsed, err := i.trees.Parse(text)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
@@ -158,7 +159,7 @@ func TestNoPragmas(t *testing.T) {
 	i := openForTest(t)
 	for _, name := range i.lines(t, "function_name", "duckdb_functions() WHERE function_type = 'pragma'") {
 		for _, text := range []string{"PRAGMA " + name, "CALL " + name + "()"} {
-			if _, err := i.parse(text); err == nil {
+			if _, err := i.trees.Parse(text); err == nil {
 				t.Errorf("%s is accepted as a SELECT", text)
 			}
 		}
@@ -186,12 +187,12 @@ func TestOtherTables(t *testing.T) {
 		"FROM histogram(col_name := value, source := 'x.csv')":                      "needs the name of a table",
 		`FROM (FROM histogram("x.csv", value))`:                                     "needs the name of a table",
 	} {
-		parsed, err := i.parse(text)
+		parsed, err := i.trees.Parse(text)
 		if err == nil {
 			err = i.rejectCalls(parsed)
 		}
 		if unknown := unknownTables(parsed, metrics, nil); err == nil && len(unknown) > 0 {
-			err = noMetric(unknown[0].text("table_name"), "")
+			err = noMetric(unknown[0].TableName(), 0)
 		}
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
@@ -203,16 +204,16 @@ func TestOtherTables(t *testing.T) {
 func TestFunctionsAreClassified(t *testing.T) {
 	i := openForTest(t)
 	named := func(condition string) map[string]bool {
-		return setOf(strings.Join(i.lines(t, "function_name", "duckdb_functions() WHERE "+condition), " "))
+		return tree.SetOf(strings.Join(i.lines(t, "function_name", "duckdb_functions() WHERE "+condition), " "))
 	}
-	if diff := cmp.Diff(named("function_type IN ('aggregate', 'window')"), aggregateFunctions); diff != "" {
+	if diff := cmp.Diff(named("function_type IN ('aggregate', 'window')"), tree.AggregateFunctions); diff != "" {
 		t.Errorf("aggregateFunctions (-want +got):\n%s", diff)
 	}
-	want, macros := named("stability = 'VOLATILE'"), map[string][]node{}
+	want, macros := named("stability = 'VOLATILE'"), map[string][]*tree.Node{}
 	const line = "function_name || ' ' || replace(macro_definition, chr(10), ' ')"
 	for _, macro := range i.lines(t, line, "duckdb_functions() WHERE function_type = 'macro'") {
 		name, definition, _ := strings.Cut(macro, " ")
-		parsed, err := i.parse("SELECT " + definition)
+		parsed, err := i.trees.Parse("SELECT " + definition)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -222,21 +223,21 @@ func TestFunctionsAreClassified(t *testing.T) {
 		before = len(want)
 		for name, definitions := range macros {
 			for _, parsed := range definitions {
-				hides := func(c call) bool { return want[c.name] || aggregateFunctions[c.name] }
+				hides := func(c call) bool { return want[c.name] || tree.AggregateFunctions[c.name] }
 				if slices.ContainsFunc(calls(parsed, kindValue), hides) {
 					want[name] = true
 				}
 			}
 		}
 	}
-	if diff := cmp.Diff(want, opaque); diff != "" {
+	if diff := cmp.Diff(want, tree.Opaque); diff != "" {
 		t.Errorf("opaque (-want +got):\n%s", diff)
 	}
 }
 
 // TestMacrosOfClocksAreKnown looks for built-in macros that would read DuckDB's own clock.
 func TestMacrosOfClocksAreKnown(t *testing.T) {
-	pattern := quoteString(`(?i)\b(` + strings.Join(slices.Collect(maps.Keys(clocks)), "|") + `)\b`)
+	pattern := tree.QuoteString(`(?i)\b(` + strings.Join(slices.Collect(maps.Keys(clocks)), "|") + `)\b`)
 	from := "duckdb_functions() WHERE regexp_matches(concat(function_name, ' ', macro_definition), " + pattern + ")"
 	for _, name := range openForTest(t).lines(t, "function_name", from) {
 		if !mayReadClock.MatchString(name) {

@@ -21,7 +21,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // writeArrow writes a result as an Arrow IPC stream, with a record batch for each data chunk.
@@ -120,6 +120,5 @@ func arrowError(report unsafe.Pointer) error {
 	if report == nil || !mapping.ErrorDataHasError(data) {
 		return nil
 	}
-	return fault.New(fault.Invalid, CodeInvalid,
-		"the result cannot be represented in Arrow: "+mapping.ErrorDataMessage(data))
+	return tree.Invalid("the result cannot be represented in Arrow: " + mapping.ErrorDataMessage(data))
 }

@@ -1,7 +1,6 @@
 package duck
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,12 +8,10 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
-
-// typeShow is the item of a FROM clause that SHOW, DESCRIBE and SUMMARIZE are parsed to.
-const typeShow = "SHOW_REF"
 
 // listing replaces one of DuckDB's lists of tables, which have only the metrics that the statement names.
 type listing struct {
@@ -40,14 +37,14 @@ var (
 )
 
 // listingOf returns the replacement for an item of a FROM clause that lists tables, or nil.
-func listingOf(item node) *listing {
-	name, schema := strings.ToLower(item.text(keyTableName)), item.text(keySchemaName)
-	switch kind := item.text(keyType); {
-	case kind == typeTable && sameName(schema, "information_schema"):
+func listingOf(item *tree.Node) *listing {
+	name, schema := strings.ToLower(item.TableName()), item.SchemaName()
+	switch kind := item.Kind(); {
+	case kind == tree.KindTable && tree.SameName(schema, "information_schema"):
 		return informationListings[name]
-	case kind == typeShow && name == "__show_tables_expanded":
+	case kind == tree.KindShow && name == "__show_tables_expanded":
 		return showAllTables
-	case kind == typeShow && (name == `"tables"` || schema == "main"):
+	case kind == tree.KindShow && (name == `"tables"` || schema == "main"):
 		return showTables
 	}
 	return nil
@@ -55,18 +52,18 @@ func listingOf(item node) *listing {
 
 // tableList is an item of a FROM clause that lists tables.
 type tableList struct {
-	item node
+	item *tree.Node
 	only []string // the names that the WHERE clause accepts; nil if it may accept any
 }
 
-func tableLists(parsed node) (found []tableList) {
-	parsed.walk(func(parent node) {
-		parent.each(func(item node) {
+func tableLists(parsed *tree.Node) (found []tableList) {
+	parsed.Walk(func(parent *tree.Node) {
+		parent.Each(func(item *tree.Node) {
 			if listingOf(item) == nil {
 				return
 			}
 			list := tableList{item: item}
-			if parent.text(keyType) == typeSelect && item.text(keyType) == typeTable {
+			if parent.Kind() == tree.KindSelect && item.Kind() == tree.KindTable {
 				list.only = namedTables(parent)
 			}
 			found = append(found, list)
@@ -76,20 +73,18 @@ func tableLists(parsed node) (found []tableList) {
 }
 
 // namedTables returns the strings to which a SELECT from a list of tables restricts table_name, or nil.
-func namedTables(query node) (names []string) {
-	from := query.child(keyFromTable)
-	if query[keySample] != nil || from[keySample] != nil || len(from.list(keyColumnNameAlias)) > 0 {
+func namedTables(query *tree.Node) (names []string) {
+	from := query.From()
+	if tree.As[tree.Select](query).Sample != nil || tree.As[tree.Table](from).Sample != nil ||
+		len(from.ColumnAliases()) > 0 {
 		return nil
 	}
-	p := &pushdown{columns: []column{tagColumn("table_name")}, from: from, table: aliasOf(from)}
-	for _, c := range conjuncts(query.child(keyWhereClause)) {
-		operands := nodes(map[string][]any{
-			compareEqual: {c[keyLeft], c[keyRight]}, "COMPARE_IN": c.list(keyChildren),
-		}[c.text(keyType)])
-		if len(operands) > 1 && p.isColumn(operands[0], "table_name") &&
-			!slices.ContainsFunc(operands[1:], func(n node) bool { return stringOf(n) == "" }) {
+	for _, c := range tree.Conjuncts(query.Where()) {
+		operands := map[tree.Op][]*tree.Node{tree.OpEqual: c.Compared(), tree.OpIn: c.Args()}[c.Op()]
+		if len(operands) > 1 && tree.SameName(tree.OwnColumn(operands[0], from), "table_name") &&
+			!slices.ContainsFunc(operands[1:], func(n *tree.Node) bool { return n.Text() == "" }) {
 			for _, name := range operands[1:] {
-				names = append(names, stringOf(name))
+				names = append(names, name.Text())
 			}
 		}
 	}
@@ -97,55 +92,48 @@ func namedTables(query node) (names []string) {
 }
 
 // listTables makes an item of a statement list the caller's metrics.
-func (r *run) listTables(parsed node, list tableList) (err error) {
+func (ts *tableSet) listTables(parsed *tree.Node, list tableList) (err error) {
 	item, replacement := list.item, listingOf(list.item)
 	var function string
 	if replacement.columns {
-		function, err = r.catalogColumns(list.only)
+		function, err = ts.catalogColumns(list.only)
 	} else {
-		function, err = r.catalogMetrics()
+		function, err = ts.catalogMetrics()
 	}
 	if err != nil {
 		return err
 	}
-	original := item.clone()
-	sql := strings.ReplaceAll(fmt.Sprintf(replacement.sql, function), "$schema", quoteString(listedSchema(parsed)))
-	if err := r.readFrom(item, sql); err != nil {
-		return err
+	sql := strings.ReplaceAll(fmt.Sprintf(replacement.sql, function), "$schema", tree.QuoteString(listedSchema(parsed)))
+	if item.Is(tree.KindTable) {
+		return ts.stmt.ReplaceNamedTable(parsed, item, sql)
 	}
-	if original.text(keyType) == typeTable {
-		unqualifyColumns(parsed, original)
-		item[keyAlias] = cmp.Or(original.text(keyAlias), original.text(keyTableName))
-		item[keyColumnNameAlias] = original[keyColumnNameAlias]
-		item[keySample] = original[keySample]
-	}
-	return nil
+	return ts.stmt.ReplaceTable(item, sql)
 }
 
 // listedSchema returns the schema in which information_schema lists the metrics. It has two names, and listing both
 // would show each metric twice, so it is main unless the statement compares table_schema with 'public'.
-func listedSchema(parsed node) string {
+func listedSchema(parsed *tree.Node) string {
 	schema := "main"
-	parsed.walk(func(n node) {
+	parsed.Walk(func(n *tree.Node) {
 		var hasColumn, hasPublic bool
-		n.each(func(operand node) {
-			hasColumn = hasColumn || sameName(lastName(operand), "table_schema")
-			hasPublic = hasPublic || stringOf(operand) == schemaPublic
+		n.Each(func(operand *tree.Node) {
+			hasColumn = hasColumn || tree.SameName(operand.ColumnName(), "table_schema")
+			hasPublic = hasPublic || operand.Text() == tree.SchemaPublic
 		})
-		if hasColumn && hasPublic && n.text(keyClass) != "" {
-			schema = schemaPublic
+		if hasColumn && hasPublic && n.IsExpression() {
+			schema = tree.SchemaPublic
 		}
 	})
 	return schema
 }
 
 // catalogMetrics returns the name of a table function that has the table_name of each metric.
-func (r *run) catalogMetrics() (function string, err error) {
-	listed, err := r.do(wire.Request{Metrics: true})
+func (ts *tableSet) catalogMetrics() (function string, err error) {
+	listed, err := ts.link.do(wire.Request{Metrics: true})
 	if err != nil {
 		return "", err
 	}
-	return r.registerCatalog([]string{"table_name"}, slices.Collect(slices.Chunk(listed.Names, 1)))
+	return ts.registerCatalog([]string{"table_name"}, slices.Collect(slices.Chunk(listed.Names, 1)))
 }
 
 var columnTypeNames = map[mapping.Type]string{
@@ -154,21 +142,21 @@ var columnTypeNames = map[mapping.Type]string{
 
 // catalogColumns returns the name of a table function that has a row of strings for each column of these metrics, or of
 // all if names is nil. Each metric costs a query.
-func (r *run) catalogColumns(names []string) (function string, err error) {
+func (ts *tableSet) catalogColumns(names []string) (function string, err error) {
 	if names == nil {
-		listed, err := r.do(wire.Request{Metrics: true})
+		listed, err := ts.link.do(wire.Request{Metrics: true})
 		if err != nil {
 			return "", err
 		}
 		names = listed.Names
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	described, err := r.requestColumns(wire.Request{Columns: names, OmitWide: true})
+	described, err := ts.link.requestColumns(wire.Request{Columns: names, OmitWide: true})
 	if err != nil {
 		return "", err
 	}
 	for _, warning := range described.Warnings {
-		r.warn(warning)
+		ts.notices.warn(warning)
 	}
 	var rows [][]string
 	for i, t := range described.Tables {
@@ -179,26 +167,13 @@ func (r *run) catalogColumns(names []string) (function string, err error) {
 			rows = append(rows, []string{names[i], strconv.Itoa(place + 1), c.name, columnTypeNames[c.kind]})
 		}
 	}
-	return r.registerCatalog([]string{"table_name", "ordinal_position", "column_name", "data_type"}, rows)
+	return ts.registerCatalog([]string{"table_name", "ordinal_position", "column_name", "data_type"}, rows)
 }
 
-func (r *run) registerCatalog(names []string, rows [][]string) (function string, err error) {
+func (ts *tableSet) registerCatalog(names []string, rows [][]string) (function string, err error) {
 	t := stringTable(names, rows)
-	if !r.hold(*t.held.Load()) {
+	if !ts.link.hold(*t.held.Load()) {
 		return "", statement.ErrTooLarge
 	}
-	return r.register("metrics", t)
-}
-
-// requestColumns sends a request for the columns of any number of metrics, in parts that the node accepts.
-func (r *run) requestColumns(request wire.Request) (all wire.Trailer, err error) {
-	for names := range slices.Chunk(request.Columns, wire.ColumnsMax) {
-		part, err := r.do(wire.Request{Columns: names, OmitWide: request.OmitWide})
-		if err != nil {
-			return all, err
-		}
-		all.Tables = append(all.Tables, part.Tables...)
-		all.Warnings = append(all.Warnings, part.Warnings...)
-	}
-	return all, nil
+	return ts.register("metrics", t)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -48,7 +49,7 @@ func TestWithHidesNoOtherStatement(t *testing.T) {
 			"WITH y AS (WITH x AS ($) FROM x) SELECT 1 UNION SELECT 2", "WITH RECURSIVE x AS ($) SELECT 1",
 		} {
 			text := strings.Replace(form, "$", hidden, 1)
-			if _, err := i.parse(text); err == nil || fault.KindOf(err) != fault.Invalid {
+			if _, err := i.trees.Parse(text); err == nil || fault.KindOf(err) != fault.Invalid {
 				t.Errorf("%s: %v, want it rejected", text, err)
 			}
 		}
@@ -58,28 +59,36 @@ func TestWithHidesNoOtherStatement(t *testing.T) {
 func TestUnknownShapesAreRejected(t *testing.T) {
 	const text = "WITH x AS (SELECT abs(1) FROM cpu) FROM x"
 	i := openForTest(t)
-	for name, change := range map[string]func(query node){
-		"query":      func(query node) { query[keyType] = "DELETE_QUERY_NODE" },
-		"table":      func(query node) { query.child(keyFromTable)[keyType] = "MATCH_RECOGNIZE" },
-		"expression": func(query node) { query.item(keySelectList, 0)[keyClass] = "PATTERN" },
-		"key":        func(query node) { delete(query.item(keySelectList, 0), keyChildren) },
+	for name, change := range map[string][2]string{
+		"query":      {`"query":{"node":{"type":"SELECT_NODE"`, `"query":{"node":{"type":"DELETE_QUERY_NODE"`},
+		"table":      {`"BASE_TABLE"`, `"MATCH_RECOGNIZE"`},
+		"expression": {`"class":"FUNCTION"`, `"class":"PATTERN"`},
+		"key":        {`"children"`, `"operands"`},
+		"type":       {`"function_name":"abs"`, `"function_name":["abs"]`},
 	} {
-		parsed, err := i.parse(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		change(parsed.top().child(keyCTEMap).item(keyMap, 0).child(keyValue).child(keyQuery).child(keyNode))
-		if err := readTree(text, parsed); !errors.Is(err, errUnknownShape) {
+		parser := tree.NewParser(edited{&i.parser, change[0], change[1]}, argumentHint)
+		if _, err := parser.Parse(text); !errors.Is(err, tree.ErrUnknownShape) {
 			t.Errorf("a tree with an unknown %s: %v", name, err)
 		}
 	}
-	for _, plan := range []node{
-		{keyType: "LOGICAL_TOP_N", keyOrders: []any{}},
-		{keyType: "LOGICAL_FILTER", keyExpressions: []any{map[string]any{keyExpressionClass: "BOUND_PATTERN"}}},
-		{keyExpressionClass: "BOUND_FUNCTION", keyType: compareEqual, "operands": []any{}},
+	for _, plan := range []string{
+		`{"type":"LOGICAL_TOP_N","orders":[]}`,
+		`{"type":"LOGICAL_FILTER","expressions":[{"expression_class":"BOUND_PATTERN"}]}`,
+		`{"expression_class":"BOUND_FUNCTION","type":"COMPARE_EQUAL","operands":[]}`,
 	} {
-		if err := new(run).readPlan(plan); !errors.Is(err, errUnknownShape) {
+		if _, err := tree.ReadPlan(`{"plans":[` + plan + `]}`); !errors.Is(err, tree.ErrUnknownShape) {
 			t.Errorf("the plan %v: %v", plan, err)
 		}
 	}
+}
+
+// edited is an engine whose trees have one string replaced.
+type edited struct {
+	tree.Engine
+	old, with string
+}
+
+func (e edited) Serialize(sql string) (string, error) {
+	serialized, err := e.Engine.Serialize(sql)
+	return strings.Replace(serialized, e.old, e.with, 1), err
 }

@@ -5,19 +5,20 @@ import (
 	"strings"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // Database is a DuckDB instance that runs one statement after another. Nothing of one is left for the next.
 type Database struct {
 	*instance
-	options   Options
-	templates map[string]node // see renderer
-	current   *run            // whose tables the table functions return; nil between statements
+	options Options
+	current *tableSet // whose tables the table functions return; nil between statements
 }
 
 // Open performs all setup that does not depend on a statement.
 func Open(o Options) (*Database, error) {
-	d := &Database{options: o, templates: map[string]node{}}
+	d := &Database{options: o}
 	return d, d.open()
 }
 
@@ -50,7 +51,7 @@ func (d *Database) reset() error {
 
 // change runs a statement whose effect outlasts the connection, and notes the one with which reset ends that.
 func (i *instance) change(sql, undo string) error {
-	i.undo = appendNew(i.undo, undo)
+	i.undo = tree.AppendNew(i.undo, undo)
 	return i.exec(sql)
 }
 

@@ -13,12 +13,16 @@ import (
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // unitsPerMillisecond has the types for which epoch_ms is replaced.
 var unitsPerMillisecond = map[mapping.Type]int64{
-	mapping.TypeTimestamp: millisecond, mapping.TypeTimestampTZ: millisecond, mapping.TypeTime: millisecond,
-	mapping.TypeTimestampNS: 1000 * millisecond,
+	mapping.TypeTimestamp:   tree.Millisecond,
+	mapping.TypeTimestampTZ: tree.Millisecond,
+	mapping.TypeTime:        tree.Millisecond,
+	mapping.TypeTimestampNS: 1000 * tree.Millisecond,
 }
 
 // registerEpochMS makes epoch_ms truncate. DuckDB's rounds, which moves 23:59:59.9995 into the next day.

@@ -3,16 +3,13 @@ package duck
 import (
 	"encoding/json"
 	"regexp"
-	"strconv"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
-
-// CodeInvalid is the error code for invalid statements.
-const CodeInvalid = "invalid_statement"
 
 // report is an error as DuckDB writes it with errors_as_json, and as json_serialize_sql returns it.
 type report struct {
@@ -30,17 +27,17 @@ func engineError(sql, text string) *fault.Error {
 	if at := strings.IndexByte(text, '{'); at >= 0 {
 		_ = json.Unmarshal([]byte(text[at:]), &r) // text remains the message if it is not JSON
 	}
-	r.Position = characterAt(sql, r.Position)
+	position := tree.PositionAt(sql, r.Position)
 	switch {
 	case r.Type == "Out of Memory", strings.Contains(r.Message, "std::bad_alloc"):
 		return statement.ErrTooLarge
 	case r.Message == aggregate.ErrOverflow.Error():
 		return aggregate.ErrOverflow
 	case r.Subtype == "MISSING_ENTRY" && r.Entry == "Table":
-		return noMetric(r.Name, r.Position)
+		return noMetric(r.Name, position)
 	case r.Type == "Permission":
-		return at(fault.New(fault.Invalid, CodeInvalid,
-			"the statement tries to access files, the network or settings; it can read metrics only"), r.Position)
+		return tree.At(tree.Invalid(
+			"the statement tries to access files, the network or settings; it can read metrics only"), position)
 	}
 	if strings.HasPrefix(r.Message, "Duplicate struct entry name") {
 		return errDuplicateColumns
@@ -57,7 +54,7 @@ func engineError(sql, text string) *fault.Error {
 	if stringInSum.MatchString(message) {
 		message += hintCastOperand
 	}
-	return at(fault.New(fault.Invalid, CodeInvalid, message), r.Position)
+	return tree.At(tree.Invalid(message), position)
 }
 
 // raisedError finds the message of the macro pg_error.
@@ -79,32 +76,10 @@ var stringInSum = regexp.MustCompile(`^Could not choose a best candidate .* "[+-
 const hintCastOperand = " Cast a string that is a number with ::DOUBLE, and a duration with ::INTERVAL."
 
 // noMetric returns the error for a table that does not exist.
-func noMetric(name, position string) *fault.Error {
-	return at(fault.Newf(fault.NotFound, "metric_not_found",
+func noMetric(name string, position tree.Position) *fault.Error {
+	return tree.At(fault.Newf(fault.NotFound, "metric_not_found",
 		"no metric is called %q; names are case-sensitive, and those with other characters than letters, "+
 			"digits and _ need double quotes", name), position)
 }
 
-// DetailPosition is the error detail with the 1-based character position in the statement.
-const DetailPosition = "position"
-
-var errDuplicateColumns = fault.New(fault.Invalid, CodeInvalid,
-	"two columns of the result have one name; give them different names with AS")
-
-// at adds the position in the statement to an error. DuckDB counts from 0.
-func at(e *fault.Error, position string) *fault.Error {
-	if n, err := strconv.Atoi(position); err == nil {
-		return e.WithDetail(DetailPosition, n+1)
-	}
-	return e
-}
-
-// PositionOf returns the 1-based position of an error in the statement, or 0.
-func PositionOf(e *fault.Error) int {
-	for _, d := range e.Details() {
-		if n, is := d.Value.(int); is && d.Name == DetailPosition {
-			return n
-		}
-	}
-	return 0
-}
+var errDuplicateColumns = tree.Invalid("two columns of the result have one name; give them different names with AS")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
@@ -14,9 +15,9 @@ var idColumn = column{name: metric.EventIDColumn, kind: mapping.TypeVarchar}
 
 // withIDs adds idColumn to the columns of a metric if the statement names it, so that it changes no other SELECT *.
 // A tag keeps the name.
-func withIDs(columns []column, parsed node) []column {
-	isID := func(c column) bool { return sameName(c.name, idColumn.name) }
-	if !namesColumn(parsed, idColumn.name) || slices.ContainsFunc(columns, isID) {
+func withIDs(columns []column, parsed *tree.Node) []column {
+	isID := func(c column) bool { return tree.SameName(c.name, idColumn.name) }
+	if !tree.NamesColumn(parsed, idColumn.name) || slices.ContainsFunc(columns, isID) {
 		return columns
 	}
 	return append(columns, idColumn)

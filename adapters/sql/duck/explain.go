@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -41,14 +40,18 @@ const explainAnalyze = "EXPLAIN ANALYZE "
 type step struct{ key, value string }
 
 // explain replaces the statement by one that returns its plan.
-func (r *run) explain(keywords string) error {
-	plan, _, err := r.db.query(keywords + r.sql)
-	if err != nil {
-		return r.withClientPosition(err, keywords)
+func (ts *tableSet) explain() error {
+	if ts.start.Format == statement.Schema {
+		return ts.returnSteps(nil)
 	}
-	steps := r.steps
-	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
-		t := r.tables[name]
+	keywords := ts.explainKeywords
+	plan, _, err := ts.db.query(keywords + ts.stmt.SQL())
+	if err != nil {
+		return ts.stmt.ClientError(err, keywords)
+	}
+	steps := ts.steps
+	for _, name := range slices.Sorted(maps.Keys(ts.views)) {
+		t := ts.views[name]
 		if !t.scanned {
 			continue
 		}
@@ -57,24 +60,29 @@ func (r *run) explain(keywords string) error {
 			samples = fmt.Sprint(t.read.Load(), " samples")
 		}
 		obstacle := cmp.Or(t.obstacle, "no SELECT aggregates only this metric")
-		text := fmt.Sprintf("The nodes stream %s of %s, because %s", samples, t.selected.describe(t.metric), obstacle)
+		text := fmt.Sprintf(
+			"The nodes stream %s of %s, because %s",
+			samples,
+			t.samples.Selected.Describe(t.samples.Metric),
+			obstacle,
+		)
 		steps = append(steps, step{"scan", text})
 	}
 	key := "physical_plan"
 	if keywords == explainAnalyze {
 		key = "analyzed_plan"
 	}
-	return r.returnSteps(append(steps, step{key, plan}))
+	return ts.returnSteps(append(steps, step{key, plan}))
 }
 
 // returnSteps replaces the statement by one that returns steps.
-func (r *run) returnSteps(steps []step) error {
+func (ts *tableSet) returnSteps(steps []step) error {
 	var rows [][]string
 	for _, s := range steps {
 		rows = append(rows, []string{s.key, s.value})
 	}
-	function, err := r.register("steps", stringTable([]string{"explain_key", "explain_value"}, rows))
-	r.sql, r.positions = "FROM "+function+"()", map[string]string{}
+	function, err := ts.register("steps", stringTable([]string{"explain_key", "explain_value"}, rows))
+	ts.stmt.Supersede("FROM " + function + "()")
 	return err
 }
 
@@ -110,30 +118,4 @@ func promQLStep(q statement.PromQL, rows int64) step {
 
 func aggregateStep(query string, rows int64) step {
 	return step{aggregateFunction, fmt.Sprintf("The nodes computed /aggregate?%s: %d rows", query, rows)}
-}
-
-func (s selection) describe(name string) string {
-	if len(s.periods) == 0 {
-		return name + " in an empty range"
-	}
-	parts := []string{name}
-	for _, tag := range s.tags {
-		if tag.Pattern != "" {
-			parts = append(parts, fmt.Sprintf("with %s matching %q", tag.Key, tag.Pattern))
-		} else {
-			parts = append(parts, fmt.Sprintf("with %s in %q", tag.Key, tag.Values))
-		}
-	}
-	for i, p := range s.periods {
-		if i > 0 {
-			parts = append(parts, "and")
-		}
-		if p.From > metric.AllTime.From {
-			parts = append(parts, "from "+p.First().String())
-		}
-		if p.To < metric.AllTime.To {
-			parts = append(parts, "to "+p.Last().String())
-		}
-	}
-	return strings.Join(parts, " ")
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // Only DuckDB's binder knows to what it casts a string, and it folds many such casts into their rounded values. So a
@@ -28,7 +30,7 @@ type markers map[string][]*fractionUse
 
 // findRounding records which uses are rounded or evaluated in a part of a statement. It rejects those that are rounded
 // as the text of an expression or a column, where a number cannot take their place.
-func (r *run) findRounding(part node, uses []*fractionUse) error {
+func (f *fractions) findRounding(part *tree.Node, uses []*fractionUse) error {
 	m, byPlace := markers{}, map[place]string{}
 	for _, u := range uses {
 		if byPlace[u.place] == "" {
@@ -38,9 +40,9 @@ func (r *run) findRounding(part node, uses []*fractionUse) error {
 		u.isRounded, u.isEvaluated = false, false
 	}
 	for range probesMax {
-		plan, err := r.planWithMarkers(part, m)
+		plan, err := f.planWithMarkers(part, m)
 		if err == nil {
-			r.findRoundingCasts(plan, m)
+			f.findRoundingCasts(plan, m)
 			return nil
 		}
 		failed := failedCast.FindStringSubmatch(err.Error())
@@ -50,7 +52,7 @@ func (r *run) findRounding(part node, uses []*fractionUse) error {
 		for _, u := range m[failed[1]] {
 			u.isEvaluated = true
 			if scale, _ := strconv.Atoi(failed[3]); failed[2] != "" {
-				r.noteCast(u, scale)
+				f.noteCast(u, scale)
 			}
 		}
 		delete(m, failed[1])
@@ -58,80 +60,76 @@ func (r *run) findRounding(part node, uses []*fractionUse) error {
 	return errTooManyProbes
 }
 
-func (r *run) planWithMarkers(part node, m markers) (node, error) {
+func (f *fractions) planWithMarkers(part *tree.Node, m markers) (*tree.Plan, error) {
 	for marker, uses := range m {
 		for _, u := range uses {
-			u.constant()[keyValue] = marker
+			u.constant().SetText(marker)
 		}
 	}
-	probe := part.clone()
+	probe := part.Clone()
 	for _, uses := range m {
 		for _, u := range uses {
-			u.constant()[keyValue] = u.text
+			u.constant().SetText(u.text)
 		}
 	}
-	probe.walk(func(n node) {
-		for n.text(keyType) == "OPERATOR_TRY" || preparesCast(n) { // they would hide a marker
-			n.replaceWith(n.item(keyChildren, 0))
+	probe.Walk(func(n *tree.Node) {
+		for (n.Op() == tree.OpTry || preparesCast(n)) && n.Arg(0) != nil { // they would hide a marker
+			n.ReplaceWith(n.Arg(0))
 		}
 	})
-	if probe[keyStatements] == nil {
-		sql, err := r.renderer.deserializeExpression(probe)
-		if err != nil {
-			return nil, err
-		}
-		return r.boundPlan("SELECT " + sql)
-	}
-	sql, err := r.renderer.deserialize(probe)
+	sql, err := f.stmt.Deserialize(probe)
 	if err != nil {
 		return nil, err
 	}
-	return r.boundPlan(sql)
+	if probe.IsExpression() {
+		sql = "SELECT " + sql
+	}
+	return f.tables.planner().Bound(sql)
 }
 
 // noteCast records that a use is cast to a number with so many decimals.
-func (r *run) noteCast(u *fractionUse, scale int) {
+func (f *fractions) noteCast(u *fractionUse, scale int) {
 	switch {
 	case u.Decimals <= scale:
 	case u.cast != nil:
-		r.reject(messageRoundedText)
+		f.notices.reject(messageRoundedText)
 	default:
 		u.isRounded = true
 	}
 }
 
 // findRoundingCasts examines the casts to integers and decimals in a plan.
-func (r *run) findRoundingCasts(plan node, m markers) {
+func (f *fractions) findRoundingCasts(plan *tree.Plan, m markers) {
 	var textScales []int // of the casts from other strings
-	plan.walk(func(n node) {
+	plan.WalkExpressions(func(n *tree.Bound) {
 		scale, rounds := roundingOf(n)
 		if !rounds {
 			return
 		}
 		direct := m.in(n)
 		for _, u := range direct {
-			r.noteCast(u, scale)
+			f.noteCast(u, scale)
 		}
-		if len(direct) == 0 && holdsText(n.child(keyChild)) {
-			textScales = appendNew(textScales, scale)
+		if len(direct) == 0 && holdsText(n.Operand) {
+			textScales = tree.AppendNew(textScales, scale)
 		}
 	})
 	for _, scale := range textScales {
 		if m.roundsText(plan, scale) {
-			r.reject(messageRoundedText)
+			f.notices.reject(messageRoundedText)
 		}
 	}
 }
 
 // in returns the uses that an expression of a plan consists of, apart from casts and lists.
-func (m markers) in(n node) (uses []*fractionUse) {
+func (m markers) in(n *tree.Bound) (uses []*fractionUse) {
 	switch {
-	case n.text(keyExpressionClass) == "BOUND_CONSTANT":
-		return m.among(n[keyValue])
-	case n.text(keyExpressionClass) == "BOUND_CAST":
-		return m.in(n.child(keyChild))
-	case n.text(keyName) == "list_value":
-		for _, element := range nodes(n.list(keyChildren)) {
+	case n.Class == tree.BoundConstant:
+		return m.among(n.Value)
+	case n.Class == tree.BoundCast:
+		return m.in(n.Operand)
+	case n.Name == "list_value":
+		for _, element := range n.Args {
 			uses = append(uses, m.in(element)...)
 		}
 	}
@@ -139,54 +137,67 @@ func (m markers) in(n node) (uses []*fractionUse) {
 }
 
 // among returns the uses among constant values.
-func (m markers) among(values any) (uses []*fractionUse) {
-	node{keyValue: values}.walk(func(value node) { uses = append(uses, m[value.text(keyValue)]...) })
+func (m markers) among(values *tree.Value) (uses []*fractionUse) {
+	for _, text := range values.Texts() {
+		uses = append(uses, m[text]...)
+	}
 	return uses
 }
 
 // roundsText reports whether a cast to so many decimals rounds a marker that has become a column or an expression.
-func (m markers) roundsText(plan node, scale int) bool {
-	f := &textFlow{lineage: newLineage(), markers: m, scale: scale}
-	f.originOf = f.follow
-	for _, get := range plan.find(func(n node) bool { return n.text(keyType) == "LOGICAL_GET" }) {
-		f.generators[generatorKey(get)] = f.originOfValues(get[keyParameters])
+func (m markers) roundsText(plan *tree.Plan, scale int) bool {
+	f := &textFlow{markers: m, scale: scale}
+	f.flow.Expression = f.follow
+	f.flow.Source = func(get *tree.Operator, _ int, input []origin) origin {
+		return tree.ItemAt(input, 0) | f.originOfValues(get.Arguments)
 	}
-	f.operator(plan)
+	f.flow.Run(plan)
 	return f.isRounded
 }
 
+// roundingOf returns the decimals that an expression keeps, if it is a cast to integers or decimals.
+func roundingOf(n *tree.Bound) (scale int, rounds bool) {
+	scale, isExact := n.Type.Scale()
+	return scale, isExact && n.Class == tree.BoundCast
+}
+
+// holdsText reports whether an expression is a string, or a list of them.
+func holdsText(n *tree.Bound) bool { return n.Type.Element().ID() == "VARCHAR" }
+
 // textFlow follows markers through the strings of a plan, to the casts that keep a certain number of decimals.
 type textFlow struct {
-	*lineage
+	flow      tree.Flow[origin]
 	markers   markers
 	scale     int
 	isRounded bool
 }
 
 // textCarriers are the functions that return a number as they have received it.
-var textCarriers = setOf("list_value list_extract array_extract list_concat greatest least trim")
+var textCarriers = tree.SetOf("list_value list_extract array_extract list_concat greatest least trim")
 
-func (f *textFlow) originOfValues(values any) origin {
+func (f *textFlow) originOfValues(values *tree.Value) origin {
 	if slices.ContainsFunc(f.markers.among(values), func(u *fractionUse) bool { return u.Decimals > f.scale }) {
 		return fromFraction
 	}
 	return 0
 }
 
-func (f *textFlow) follow(n node) (from origin) {
-	class := n.text(keyExpressionClass)
+func (f *textFlow) follow(n *tree.Bound) (from origin) {
+	class := n.Class
 	switch class {
-	case "BOUND_COLUMN_REF":
-		binding := n.child(keyBinding)
-		return originAt(f.tables[binding.number(keyTableIndex)], binding.number(keyColumnIndex)) & fromFraction
-	case "BOUND_CONSTANT":
-		return f.originOfValues(n[keyValue])
+	case tree.BoundColumn:
+		return f.flow.Column(n)
+	case tree.BoundConstant:
+		return f.originOfValues(n.Value)
+	default:
 	}
-	n.each(func(operand node) { from |= f.follow(operand) })
+	for _, operand := range n.Parts {
+		from |= f.follow(operand)
+	}
 	if scale, rounds := roundingOf(n); rounds && scale == f.scale && from != 0 && len(f.markers.in(n)) == 0 {
 		f.isRounded = true
 	}
-	if (class != "" && !holdsText(n)) || (class == "BOUND_FUNCTION" && !textCarriers[n.text(keyName)]) {
+	if (class != "" && !holdsText(n)) || (class == tree.BoundFunction && !textCarriers[n.Name]) {
 		return 0
 	}
 	return from

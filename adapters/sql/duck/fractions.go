@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -22,74 +22,80 @@ const (
 		adviceFullValue
 )
 
+// widenArguments widens the parameters in the calls that the nodes evaluate, before they do.
+func (f *fractions) widenArguments() error {
+	f.forms = formsOf(f.parameters)
+	return f.widenFractions(f.remoteArguments(f.stmt.Root)...)
+}
+
+// widenOthers widens those in the rest of the statement, which can be planned only after these calls.
+func (f *fractions) widenOthers() error { return f.widenFractions(f.stmt.Root) }
+
 // widenFractions makes numbers of the parameters that DuckDB would round in some parts of a statement: the statement
-// itself, or expressions that need no table. It returns the tree of the statement to run, and sets its SQL.
-func (r *run) widenFractions(parsed node, parts ...node) (node, error) {
+// itself, or expressions that need no table.
+func (f *fractions) widenFractions(parts ...*tree.Node) error {
 	changed := false
 	for _, part := range parts {
-		widened, err := r.widenFractionsIn(part)
+		widened, err := f.widenFractionsIn(part)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		changed = changed || widened
 	}
 	if !changed {
-		return parsed, nil
+		return nil
 	}
-	return r.replace(parsed)
+	return f.stmt.Replace(f.stmt.Root)
 }
 
-func (r *run) widenFractionsIn(part node) (changed bool, err error) {
-	uses := r.fractions.usesIn(part)
+func (f *fractions) widenFractionsIn(part *tree.Node) (changed bool, err error) {
+	uses := f.usesIn(part)
 	uses = slices.DeleteFunc(uses, func(u *fractionUse) bool { return u.form != asInteger && !u.isText() })
 	if len(uses) == 0 {
 		return false, nil
 	}
-	isValid := r.findRounding(part, slices.DeleteFunc(slices.Clone(uses), (*fractionUse).isInteger)) == nil
-	if isValid && part[keyStatements] != nil {
-		r.fractions.checkedSQL = r.sql
+	isValid := f.findRounding(part, slices.DeleteFunc(slices.Clone(uses), (*fractionUse).isInteger)) == nil
+	if isValid && part.Is(tree.KindStatement) {
+		f.checkedSQL = f.stmt.SQL()
 	}
 	uses = slices.DeleteFunc(uses, func(u *fractionUse) bool { return !u.isRounded && !u.isInteger() })
 	for _, u := range uses {
-		if err := r.widen(u); err != nil {
+		if err := f.widen(u); err != nil {
 			return false, err
 		}
 	}
 	if len(uses) == 0 || !isValid { // the translation of PostgreSQL's overloads may still make it valid
 		return len(uses) > 0, nil
 	}
-	return true, r.checkWidened(part, slices.DeleteFunc(uses, func(u *fractionUse) bool { return u.cast != nil }))
+	return true, f.checkWidened(part, slices.DeleteFunc(uses, func(u *fractionUse) bool { return u.cast != nil }))
 }
 
 // The widths of the decimals that replace a parameter. Products of narrower ones overflow at 18 digits.
 const decimalWidthMin, decimalWidthMax = 19, 38
 
 // widen gives a parameter the type of a number in JSON, or a DECIMAL if that would lose some of its digits.
-func (r *run) widen(u *fractionUse) error {
-	sql := r.literalSQL(statement.Parameter{Type: statement.Decimal, Text: u.text})
+func (f *fractions) widen(u *fractionUse) error {
+	sql := f.stmt.Literal(statement.Parameter{Type: statement.Decimal, Text: u.text})
 	nearest, _ := strconv.ParseFloat(u.Digits+"e-"+strconv.Itoa(u.Decimals), 64)
 	if kept, _ := pgsql.ParseFraction(strconv.FormatFloat(nearest, 'e', -1, 64)); kept != u.Fraction {
 		width := max(len(u.Digits), u.Decimals, decimalWidthMin)
 		if width > decimalWidthMax {
 			return u.rejection()
 		}
-		sql = fmt.Sprintf("%s::DECIMAL(%d, %d)", quoteString(u.text), width, u.Decimals)
+		sql = fmt.Sprintf("%s::DECIMAL(%d, %d)", tree.QuoteString(u.text), width, u.Decimals)
 	}
-	number, err := r.renderer.parseExpression(sql)
-	if err != nil {
-		return err
-	}
-	number[position] = u.literal.text(position)
-	u.literal.replaceWith(number)
-	return nil
+	position := u.literal.Position()
+	err := f.stmt.ReplaceExpression(u.literal, sql)
+	u.literal.SetPosition(position)
+	return err
 }
 
 // checkWidened rejects a statement that takes only an integer in the place of a parameter, or rounds a number too.
-func (r *run) checkWidened(part node, uses []*fractionUse) error {
+func (f *fractions) checkWidened(part *tree.Node, uses []*fractionUse) error {
 	if len(uses) == 0 {
 		return nil
 	}
-	if r.findRounding(part, uses) != nil {
+	if f.findRounding(part, uses) != nil {
 		return uses[0].rejection()
 	}
 	for _, u := range uses {
@@ -102,13 +108,13 @@ func (r *run) checkWidened(part node, uses []*fractionUse) error {
 
 // rejectRoundedFractions rejects the parameters that are rounded since later steps have changed types. Those steps
 // rely on these types, so it is too late to widen them.
-func (r *run) rejectRoundedFractions(parsed node) error {
-	if r.sql == r.fractions.checkedSQL {
+func (f *fractions) rejectRoundedFractions() error {
+	if f.stmt.SQL() == f.checkedSQL {
 		return nil
 	}
-	uses := slices.DeleteFunc(r.fractions.usesIn(parsed), func(u *fractionUse) bool { return !u.isText() })
-	if len(uses) > 0 && r.findRounding(parsed, uses) != nil {
-		r.reject(messageUnknownRounding)
+	uses := slices.DeleteFunc(f.usesIn(f.stmt.Root), func(u *fractionUse) bool { return !u.isText() })
+	if len(uses) > 0 && f.findRounding(f.stmt.Root, uses) != nil {
+		f.notices.reject(messageUnknownRounding)
 	}
 	for _, u := range uses {
 		if u.isRounded {
@@ -119,7 +125,7 @@ func (r *run) rejectRoundedFractions(parsed node) error {
 }
 
 func (u *fractionUse) rejection() error {
-	return at(fault.Newf(fault.Invalid, CodeInvalid, "the parameter %.40q would be rounded here; pass a whole "+
+	return tree.At(tree.Invalidf("the parameter %.40q would be rounded here; pass a whole "+
 		"number as a count or a position, and in a calculation cast all operands with ::DOUBLE", u.text),
-		u.literal.text(position))
+		u.literal.Position())
 }

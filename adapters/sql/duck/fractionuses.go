@@ -1,10 +1,13 @@
 package duck
 
 import (
+	"cmp"
 	"sync"
 	"unique"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/pgdialect"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
@@ -23,11 +26,13 @@ var literalForms = map[statement.Type]literalForm{
 
 // fractions are the parameters of a statement, and the elements of its arrays, that are numbers with a fraction.
 type fractions struct {
+	*execution
+	tables     *tableSet
 	forms      map[string]literalForm // by their text
 	checkedSQL string                 // a statement that is known to round none of them
 }
 
-func fractionsOf(values []statement.Parameter) fractions {
+func formsOf(values []statement.Parameter) map[string]literalForm {
 	forms := map[string]literalForm{}
 	for _, value := range values {
 		form := literalForms[value.Type&^statement.Array]
@@ -38,11 +43,11 @@ func fractionsOf(values []statement.Parameter) fractions {
 			forms[text] |= form
 		}
 	}
-	return fractions{forms: forms}
+	return forms
 }
 
 // isRoundedTo reports whether text is one of them, and has lost digits by a cast to an integer or a DECIMAL.
-func (f fractions) isRoundedTo(text, result, kind string) bool {
+func (f *fractions) isRoundedTo(text, result, kind string) bool {
 	given, _ := pgsql.ParseFraction(text)
 	kept, _ := pgsql.ParseFraction(result)
 	return f.forms[text] != 0 && kept != given && kind != "DOUBLE" && kind != "FLOAT"
@@ -53,9 +58,9 @@ type fractionUse struct {
 	pgsql.Fraction
 	text      string
 	form      literalForm
-	literal   node // the constant, with the cast of its form
-	cast      node // that the statement applies to it, if any
-	isOperand bool // of an expression, and not of a clause, a table function or a macro, which may cast it again
+	literal   *tree.Node // the constant, with the cast of its form
+	cast      *tree.Node // that the statement applies to it, if any
+	isOperand bool       // of an expression, and not of a clause, a table function or a macro, which may cast it again
 	place     place
 
 	// What findRounding has found:
@@ -74,23 +79,19 @@ func (u *fractionUse) isInteger() bool { return u.form == asInteger }
 
 // isText reports whether a parameter is still a string after the cast that the statement applies.
 func (u *fractionUse) isText() bool {
-	return u.form == asString && (u.cast == nil || castsTo(u.cast, "VARCHAR"))
+	return u.form == asString && (u.cast == nil || u.cast.CastsTo("VARCHAR"))
 }
 
-// constant returns the value of the constant in the literal.
-func (u *fractionUse) constant() node {
-	if u.literal.text(keyClass) == "CAST" {
-		return u.literal.child(keyChild).child(keyValue)
-	}
-	return u.literal.child(keyValue)
+// constant returns the constant in the literal.
+func (u *fractionUse) constant() *tree.Node {
+	return cmp.Or(u.literal.Operand(), u.literal)
 }
 
 // useAt returns the use whose literal is n, or nil.
-func (f fractions) useAt(n node) *fractionUse {
-	text, form := stringOf(n), asString
-	switch {
-	case castsTo(n, "SMALLINT", "INTEGER", "BIGINT"):
-		text, form = stringOf(n.child(keyChild)), asInteger
+func (f *fractions) useAt(n *tree.Node) *fractionUse {
+	text, form := n.Text(), asString
+	if n.CastsTo("SMALLINT", "INTEGER", "BIGINT") {
+		text, form = n.Operand().Text(), asInteger
 	}
 	if f.forms[text]&form == 0 {
 		return nil
@@ -100,25 +101,25 @@ func (f fractions) useAt(n node) *fractionUse {
 }
 
 // usesIn returns the uses in a part of a statement, except for those in its remoteArguments.
-func (f fractions) usesIn(part node) (uses []*fractionUse) {
+func (f *fractions) usesIn(part *tree.Node) (uses []*fractionUse) {
 	if len(f.forms) == 0 {
 		return nil
 	}
 	queries := 0
-	var visit func(n, parent node, query int)
-	visit = func(n, parent node, query int) {
-		if n.text(keyType) == typeSelect {
+	var visit func(n, parent *tree.Node, query int)
+	visit = func(n, parent *tree.Node, query int) {
+		if n.Kind() == tree.KindSelect {
 			queries++
 			query = queries
 		}
-		var cast node
-		if n.text(keyClass) == "CAST" {
+		var cast *tree.Node
+		if n.Kind() == tree.KindCast {
 			cast = n
-		} else if preparesCast(n) && castsTo(parent, "DECIMAL") {
+		} else if preparesCast(n) && parent.CastsTo("DECIMAL") {
 			cast = parent
 		}
-		expression := sync.OnceValue(func() unique.Handle[string] { return unique.Make(spelling(n)) })
-		n.each(func(child node) {
+		expression := sync.OnceValue(func() unique.Handle[string] { return unique.Make(tree.Spelling(n)) })
+		n.Each(func(child *tree.Node) {
 			u := f.useAt(child)
 			if u == nil {
 				if !isRemoteCall(child) {
@@ -127,8 +128,8 @@ func (f fractions) usesIn(part node) (uses []*fractionUse) {
 				return
 			}
 			u.cast, u.place = cast, place{query: query, expression: expression(), text: u.text}
-			u.isOperand = n[keyClass] != nil && parent.text(keyType) != typeTableFunction &&
-				!isMacro(n.text(keyFunctionName))
+			u.isOperand = n.IsExpression() && parent.Kind() != tree.KindTableFunction &&
+				!pgdialect.IsMacro(n.FunctionName())
 			uses = append(uses, u)
 		})
 	}
@@ -136,22 +137,22 @@ func (f fractions) usesIn(part node) (uses []*fractionUse) {
 	return uses
 }
 
-// preparesCast reports whether n is the call with which markCast wraps the operand of a cast to DECIMAL.
-func preparesCast(n node) bool { return n.text(keyFunctionName) == "pg_rounded" }
+// preparesCast reports whether n is the call with which pgdialect wraps the operand of a cast to DECIMAL.
+func preparesCast(n *tree.Node) bool { return n.FunctionName() == "pg_rounded" }
 
 // isRemoteCall reports whether n is a call of aggregate() or promql(), which the nodes evaluate when DuckDB binds it.
-func isRemoteCall(n node) bool {
-	name := n.child(keyFunction).text(keyFunctionName)
-	return n.text(keyType) == typeTableFunction && (name == aggregateTable || sameName(name, "promql"))
+func isRemoteCall(n *tree.Node) bool {
+	name := n.TableCall().FunctionName()
+	return n.Kind() == tree.KindTableFunction && (name == aggregateTable || tree.SameName(name, "promql"))
 }
 
 // remoteArguments returns the arguments of such calls, if any may have a fraction.
-func (f fractions) remoteArguments(parsed node) (arguments []node) {
+func (f *fractions) remoteArguments(parsed *tree.Node) (arguments []*tree.Node) {
 	if len(f.forms) == 0 {
 		return nil
 	}
-	for _, call := range parsed.find(isRemoteCall) {
-		arguments = append(arguments, nodes(call.child(keyFunction).list(keyChildren))...)
+	for _, call := range parsed.Find(isRemoteCall) {
+		arguments = append(arguments, call.TableCall().Args()...)
 	}
 	return arguments
 }

@@ -32,7 +32,7 @@ type tableFunction struct {
 	name       string
 	parameters []mapping.Type
 	// bind returns the table for the arguments of a call. DuckDB binds a call several times.
-	bind func(r *run, arguments []mapping.Value) (*table, error)
+	bind func(ts *tableSet, arguments []mapping.Value) (*table, error)
 }
 
 // A function such as samples_2 returns the table of the current statement whose index is its argument. EXPLAIN shows only
@@ -55,7 +55,7 @@ func (d *Database) defineTableFunctions() error {
 	promQL := []mapping.Type{mapping.TypeVarchar, mapping.TypeTimestamp, mapping.TypeTimestamp, mapping.TypeInterval}
 	for _, kind := range tableKinds {
 		for index := range namesMax {
-			function := &tableFunction{db: d, parameters: number, bind: (*run).bindNumbered}
+			function := &tableFunction{db: d, parameters: number, bind: (*tableSet).bindNumbered}
 			if err := d.define(functionName(kind, index), function); err != nil {
 				return err
 			}
@@ -63,28 +63,28 @@ func (d *Database) defineTableFunctions() error {
 	}
 	anyRow := []mapping.Type{mapping.TypeAny, mapping.TypeInteger}
 	return errors.Join(
-		d.define(aggregateTable, &tableFunction{db: d, parameters: anyRow, bind: (*run).bindAggregate}),
-		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*run).bindPromQL}),
-		d.define("promql_range", &tableFunction{db: d, parameters: promQL, bind: (*run).bindPromQL}),
+		d.define(aggregateTable, &tableFunction{db: d, parameters: anyRow, bind: (*tableSet).bindAggregate}),
+		d.define("promql_instant", &tableFunction{db: d, parameters: promQL[:2], bind: (*tableSet).bindPromQL}),
+		d.define("promql_range", &tableFunction{db: d, parameters: promQL, bind: (*tableSet).bindPromQL}),
 	)
 }
 
 // callFor returns a call of a table function that returns t. kind is one of tableKinds.
-func (r *run) callFor(kind string, t *table) string {
-	index := len(r.numbered)
-	r.numbered = append(r.numbered, t)
+func (ts *tableSet) callFor(kind string, t *table) string {
+	index := len(ts.numbered)
+	ts.numbered = append(ts.numbered, t)
 	return fmt.Sprintf("%s(%d)", functionName(kind, index), index)
 }
 
 // bindNumbered gets only the numbers of callFor, since clients may not call its functions.
-func (r *run) bindNumbered(arguments []mapping.Value) (*table, error) {
-	return r.numbered[mapping.GetInt32(arguments[0])], nil
+func (ts *tableSet) bindNumbered(arguments []mapping.Value) (*table, error) {
+	return ts.numbered[mapping.GetInt32(arguments[0])], nil
 }
 
 // register creates a table macro without parameters that returns t, and returns its name.
-func (r *run) register(kind string, t *table) (name string, err error) {
-	name = fmt.Sprintf("%s_table_%d", kind, len(r.numbered))
-	return name, r.db.create("CREATE MACRO " + name + "() AS TABLE FROM " + r.callFor(kind, t))
+func (ts *tableSet) register(kind string, t *table) (name string, err error) {
+	name = fmt.Sprintf("%s_table_%d", kind, len(ts.numbered))
+	return name, ts.db.create("CREATE MACRO " + name + "() AS TABLE FROM " + ts.callFor(kind, t))
 }
 
 // define registers a table function with DuckDB.
@@ -137,7 +137,7 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 	}
 	t, err := f.bind(f.db.current, arguments)
 	if err != nil {
-		mapping.BindSetError(info, f.db.current.fail(err))
+		mapping.BindSetError(info, f.db.current.link.fail(err))
 		return
 	}
 	f.db.current.recordCall(f, arguments, t)
@@ -155,14 +155,14 @@ func raftmetrics_scan_bind(pointer unsafe.Pointer) {
 //export raftmetrics_scan_init
 func raftmetrics_scan_init(pointer unsafe.Pointer) {
 	info := mapping.InitInfo{Ptr: pointer}
-	r := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).db.current
-	s := newScan(r, handleValue[*table](mapping.InitGetBindData(info)))
+	ts := handleValue[*tableFunction](mapping.InitGetExtraInfo(info)).db.current
+	s := newScan(ts.link, handleValue[*table](mapping.InitGetBindData(info)))
 	for i := range mapping.InitGetColumnCount(info) {
 		s.columns = append(s.columns, int(mapping.InitGetColumnIndex(info, i))) // -1 for the row number
 	}
 	mapping.InitSetInitData(info, newHandle(s), C.raftmetrics_scan_drop)
 	// Each thread has its own hash tables for grouping, which cost more than a second thread saves on few rows.
-	threads := int64(r.db.options.Threads)
+	threads := int64(ts.db.options.Threads)
 	if s.table.held.Load() != nil {
 		threads = min(threads, 1+s.table.rows/rowsPerThread)
 	}
@@ -177,7 +177,7 @@ func raftmetrics_scan_next(pointer, output unsafe.Pointer) {
 	s := handleValue[*scan](mapping.FunctionGetInitData(info))
 	pieces, rows, err := s.next(int(mapping.VectorSize()))
 	if err != nil {
-		mapping.FunctionSetError(info, s.run.fail(err))
+		mapping.FunctionSetError(info, s.link.fail(err))
 		return
 	}
 	for i, column := range s.columns {

@@ -1,21 +1,10 @@
 // Package duck runs SQL statements in a dedicated DuckDB instance, over tables backed by samples. The instance has
 // no access to files, the network or settings.
 //
-// Open returns a Database, and Database.Run takes these steps:
-//
-//  1. parse has DuckDB parse the statement, and rejects anything but a single SELECT (parse.go, tree.go).
-//  2. rejectCalls rejects functions that do more than compute values (allowlist.go, functions.txt).
-//  3. makeTables creates a view for each metric that the statement names (run.go), and bind replaces parameters by
-//     constants (parameters.go), and widenFractions keeps DuckDB from rounding them (fractions.go).
-//  4. trace finds the sums of doubles and the local times in DuckDB's plan (lineage.go, origin.go).
-//  5. selectSamples finds the times and tags that each reference to a metric may need (select.go, planner.go).
-//  6. rewrite pushes aggregations down to the nodes where possible (pushdown.go, rewrite.go), and compensates the
-//     remaining sums (sums.go). Before that, AT TIME ZONE becomes local_time where it means that (localtime.go).
-//  7. The statement runs and scans the samples page by page (table.go, scan.go). Its result is written to a file.
-//  8. reset removes what the statement has created or set (database.go).
+// Open returns a Database, and Database.Run takes a statement through the list of passes in run.go.
 //
 // Use it in a separate process, as package process does: DuckDB does not account for all of its memory, and some
-// functions do not stop when they are interrupted. ../DESIGN.md has the reasons.
+// functions do not stop when they are interrupted. DESIGN.md has the reasons.
 package duck
 
 import (
@@ -26,6 +15,8 @@ import (
 	"time"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // Options bound an instance.
@@ -57,14 +48,16 @@ func (i *instance) setClock(sql string, now time.Time) error {
 	if !mayReadClock.MatchString(sql) {
 		return nil
 	}
-	text := quoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
+	text := tree.QuoteString(now.UTC().Format("2006-01-02 15:04:05.999999+00"))
 	onlyNow := !mayReadClock.MatchString(strings.ReplaceAll(sql, "now()", ""))
 	for name, of := range clocks {
 		if onlyNow && name != "now" {
 			continue
 		}
-		if err := i.create("CREATE MACRO " + quoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
-			")"); err != nil {
+		if err := i.create(
+			"CREATE MACRO " + tree.QuoteName(name) + "() AS CAST(CAST(" + text + " AS TIMESTAMPTZ) AS " + of +
+				")",
+		); err != nil {
 			return err
 		}
 	}
@@ -77,7 +70,7 @@ func (o Options) config() map[string]string {
 	return map[string]string{
 		"threads":                       "1", // until startWorkers
 		"async_threads":                 "0", // for files, by default four for each CPU
-		"storage_compatibility_version": treeFormat,
+		"storage_compatibility_version": tree.Format,
 		"memory_limit":                  strconv.FormatInt(o.MemoryBytesMax+o.BorrowBytesMax, 10) + "B",
 		"temp_directory":                "",
 		"autoinstall_known_extensions":  "false",
@@ -98,7 +91,7 @@ func (o Options) settings() []string {
 		"SET GLOBAL delim_join_as_cte = false", // planner.go and lineage.go read correlated subqueries as joins
 		"SET allow_extension_repositories = 'forbidden'",
 		"SET allow_persistent_secrets = false",
-		"SET allowed_paths = ["+quoteString(o.Output)+"]",
+		"SET allowed_paths = ["+tree.QuoteString(o.Output)+"]",
 		"SET enable_external_access = false",
 		"SET allowed_configs = ['threads', 'default_null_order', 'disabled_optimizers', 'TimeZone', "+
 			"'max_streaming_buffer_size']",
@@ -111,7 +104,8 @@ type instance struct {
 	db     mapping.Database
 	conn   mapping.Connection
 	parser parser
-	undo   []string // see change
+	trees  *tree.Parser // which uses parser
+	undo   []string     // see change
 }
 
 func open(o Options) (*instance, error) {
@@ -126,6 +120,7 @@ func open(o Options) (*instance, error) {
 		}
 	}
 	i := &instance{}
+	i.trees = tree.NewParser(&i.parser, argumentHint)
 	var message string
 	if mapping.OpenExt("", &i.db, config, &message) == mapping.StateError {
 		return nil, errors.New("open duckdb: " + message)
@@ -205,7 +200,3 @@ func (i *instance) describe(sql string) (columns []column, err error) {
 	}
 	return columns, nil
 }
-
-func quoteString(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-
-func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -3,96 +3,94 @@ package duck
 import (
 	"slices"
 
-	"github.com/duckdb/duckdb-go/v2/mapping"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 const messageUntyped = "a literal in PIVOT, in a row, or in lag or lead could be compared as a string or lose its " +
 	"UTC offset in this statement; give it a type, as in TIMESTAMP '2025-10-26 00:00:00', or simplify the statement"
 
 // typeLiterals makes literals mean what they do in a plain comparison, where DuckDB would compare them as strings or
-// bypass the casts of offset.go. It returns the tree of the statement to run, and sets its SQL and lineage.
-func (r *run) typeLiterals(original node) (node, error) {
-	if !original.has(typePivot) && len(original.find(needsCasts)) == 0 {
-		return original, nil
+// bypass the casts of offset.go.
+func (r *run) typeLiterals() error {
+	original := r.stmt.Root
+	if !original.Has(tree.KindPivot) && !original.Contains(needsCasts) {
+		return nil
 	}
-	want, err := r.describe(r.sql)
+	want, err := r.resultColumns()
 	if err != nil {
-		return nil, r.withClientPosition(err, "")
+		return err
 	}
-	parsed := original.clone()
+	parsed := original.Clone()
 	if err := r.typePivots(parsed); err != nil {
-		return nil, err
+		return err
 	}
-	if err := r.keepNames(parsed, needsCasts); err != nil {
-		return nil, err
+	if err := r.stmt.KeepNames(parsed, needsCasts); err != nil {
+		return err
 	}
-	for _, n := range slices.Backward(parsed.find(needsCasts)) {
+	for _, n := range slices.Backward(parsed.Find(needsCasts)) {
 		for _, c := range missingCasts(n) {
 			value := "$1"
-			if text := stringOf(c.value); r.instants && zoned.MatchString(text) { // DuckDB's own cast needs the seconds
-				canonical := quoteString(canonicalTime(text, mapping.TypeTimestampTZ))
-				value = "if(typeof($2) = '" + typeInstant + "', " + canonical + ", $1)"
+			if text := c.value.Text(); r.tables.instants &&
+				tree.Zoned.MatchString(text) { // DuckDB's own cast needs the seconds
+				canonical := tree.QuoteString(tree.CanonicalTime(text))
+				value = "if(typeof($2) = '" + tree.TypeInstant + "', " + canonical + ", $1)"
 			}
-			cast, err := r.substitute("cast_to_type("+value+", $2)", []node{c.value, c.like})
+			cast, err := r.stmt.Substitute("cast_to_type("+value+", $2)", c.value, c.like)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			cast.item(keyChildren, 0)[keyAlias] = ""
-			cast.item(keyChildren, 1)[keyAlias] = ""
-			c.value.replaceWith(cast)
+			cast.Arg(0).SetAlias("")
+			cast.Arg(1).SetAlias("")
+			c.value.ReplaceWith(cast)
 		}
 	}
 	if adopted := r.adopt(parsed, want) == nil; !adopted {
-		r.reject(messageUntyped)
-		return original, nil
+		r.notices.reject(messageUntyped)
+		return nil
 	}
-	if parsed, err = r.parseAgain(); err == nil {
-		r.trace(parsed)
-	}
-	return parsed, err
+	return r.trace()
 }
 
 // missingCast is an expression that must get the type of another.
-type missingCast struct{ value, like node }
+type missingCast struct{ value, like *tree.Node }
 
-func needsCasts(n node) bool { return len(missingCasts(n)) > 0 }
-
-func isVariable(n node) bool { return n != nil && n.text(keyClass) != "CONSTANT" }
+func needsCasts(n *tree.Node) bool { return len(missingCasts(n)) > 0 }
 
 // missingCasts returns the casts that the operands of an expression need.
-func missingCasts(n node) []missingCast {
-	switch n.text(keyType) {
-	case "WINDOW_LAG", "WINDOW_LEAD":
-		value, like := n.child("default_expr"), n.item(keyChildren, 0)
-		if isVariable(like) && (isVariable(value) || stringOf(value) != "") {
+func missingCasts(n *tree.Node) []missingCast {
+	switch n.Op() {
+	case tree.OpLag, tree.OpLead:
+		value, like := tree.As[tree.Window](n).Default, n.Arg(0)
+		if tree.IsVariable(like) && (tree.IsVariable(value) || value.Text() != "") {
 			return []missingCast{{value: value, like: like}}
 		}
-	case "COMPARE_IN":
-		return fieldCasts(nodes(n.list(keyChildren)))
-	case "COMPARE_EQUAL", "COMPARE_NOTEQUAL", "COMPARE_DISTINCT_FROM", "COMPARE_NOT_DISTINCT_FROM":
-		return fieldCasts([]node{n.child(keyLeft), n.child(keyRight)})
+	case tree.OpIn:
+		return fieldCasts(n.Args())
+	case tree.OpEqual, tree.OpNotEqual, tree.OpDistinct, tree.OpNotDistinct:
+		return fieldCasts(n.Compared())
+	default:
 	}
 	return nil
 }
 
 // fieldCasts returns the casts for the string literals in rows, structs or lists that are compared with each other.
-func fieldCasts(operands []node) (casts []missingCast) {
-	fields := map[any][]node{}
+func fieldCasts(operands []*tree.Node) (casts []missingCast) {
+	fields := map[any][]*tree.Node{}
 	for _, operand := range operands {
-		for i, field := range nodes(operand.list(keyChildren)) {
-			switch operand.text(keyFunctionName) {
+		for i, field := range operand.Args() {
+			switch operand.FunctionName() {
 			case "row":
 				fields[i] = append(fields[i], field)
 			case "struct_pack", "list_value": // the elements of a list have no names, and share one type
-				fields[field.text(keyAlias)] = append(fields[field.text(keyAlias)], field)
+				fields[field.Alias()] = append(fields[field.Alias()], field)
 			}
 		}
 	}
 	for _, compared := range fields {
 		casts = append(casts, fieldCasts(compared)...)
-		like := slices.IndexFunc(compared, isVariable)
+		like := slices.IndexFunc(compared, tree.IsVariable)
 		for _, field := range compared {
-			if like >= 0 && stringOf(field) != "" {
+			if like >= 0 && field.Text() != "" {
 				casts = append(casts, missingCast{value: field, like: compared[like]})
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
@@ -51,7 +51,7 @@ func TestOnlyUTCEndsInZ(t *testing.T) {
 func TestErrorsAfterConversionsKeepTheirPosition(t *testing.T) {
 	const text = `SELECT time AT TIME ZONE 'Asia/Tokyo' AS "é", sum(value), host::INT FROM mem GROUP BY ALL`
 	_, err := run(t, newSource(), text, statement.CSV)
-	if err == nil || duck.PositionOf(fault.From(err)) != 63 {
+	if err == nil || tree.PositionOf(fault.From(err)) != 63 {
 		t.Errorf("%v, want an error at the cast", err)
 	}
 }

@@ -18,7 +18,6 @@ bool raftmetrics_cast_time(void *, uint64_t, void *, void *);
 import "C"
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -27,6 +26,8 @@ import (
 	"unsafe"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 // timeTypes are the types to which DuckDB casts a string while ignoring its UTC offset, with the format to name in
@@ -99,31 +100,20 @@ func raftmetrics_cast_time(info unsafe.Pointer, count C.uint64_t, input, output 
 	return C.bool(success)
 }
 
-// zoned matches a time with an offset, also in forms that DuckDB rejects: without seconds, with a space or a t, or only
-// a date, as JDBC sends it.
-var zoned = regexp.MustCompile(
-	`^(\d{4}-\d\d-\d\d)[Tt ](?:(\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)? ?)?(Z|[+-]\d\d(?::?\d\d)?)$`)
-
-// canonicalTime respells a time with an offset so that DuckDB can cast it to kind.
-func canonicalTime(text string, kind mapping.Type) string {
-	parts := zoned.FindStringSubmatch(text)
-	if parts == nil || (parts[2] == "" && kind == mapping.TypeDate) {
-		return text
-	}
-	return parts[1] + " " + cmp.Or(parts[2], "00:00") + cmp.Or(parts[3], ":00") + parts[4]
-}
-
 // parseTime converts a string to DuckDB's representation of a value of kind, in UTC.
 func parseTime(text string, kind mapping.Type) (int64, error) {
-	canonical := canonicalTime(text, kind)
+	canonical := tree.CanonicalTime(text)
+	if kind == mapping.TypeDate && tree.ItemAt(tree.Zoned.FindStringSubmatch(text), 2) == "" {
+		canonical = text // an offset without a time of day changes no date
+	}
 	written, valid := defaultCast(canonical, kind)
 	if name := zoneName.FindStringSubmatch(
 		canonical,
 	); !valid ||
-		(name != nil && !sameName(name[1], zoneUTC) && kind != mapping.TypeDate) {
+		(name != nil && !tree.SameName(name[1], tree.ZoneUTC) && kind != mapping.TypeDate) {
 		return 0, invalidTime(text, kind)
 	}
-	if !offsetEnd.MatchString(canonical) {
+	if !tree.OffsetEnd.MatchString(canonical) {
 		return written, nil
 	}
 	local, isTimestamp := defaultCast(canonical, mapping.TypeTimestamp)
@@ -137,28 +127,25 @@ func parseTime(text string, kind mapping.Type) (int64, error) {
 	case !valid:
 		return 0, invalidTime(text, kind)
 	case kind == mapping.TypeTimestampS:
-		return written - offset/second, nil
+		return written - offset/tree.Second, nil
 	case kind == mapping.TypeTimestampMS:
-		return written - offset/millisecond, nil
+		return written - offset/tree.Millisecond, nil
 	case kind == mapping.TypeTimestampNS:
 		return written - offset*1000, nil
 	case kind == mapping.TypeTime && offset != 0:
-		return ((written-offset)%day + day) % day, nil
+		return ((written-offset)%tree.Day + tree.Day) % tree.Day, nil
 	case kind != mapping.TypeDate:
 		return written - offset, nil
-	case utc < written*day || utc >= (written+1)*day:
+	case utc < written*tree.Day || utc >= (written+1)*tree.Day:
 		return 0, fmt.Errorf(
 			"%q is on another date in UTC; write TIMESTAMPTZ %s for the instant, or DATE '%s' for the date",
-			text, quoteString(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
+			text, tree.QuoteString(canonical), time.UnixMicro(local).UTC().Format(time.DateOnly))
 	}
 	return written, nil
 }
 
 // zoneName matches the name of a zone after a time of day, which DuckDB's casts would ignore.
 var zoneName = regexp.MustCompile(`:[\d.]+ ([A-Za-z]\S*)\s*$`)
-
-// offsetEnd matches a time of day that is followed by an offset.
-var offsetEnd = regexp.MustCompile(`:[\d.]+[+-]\d`)
 
 func invalidTime(text string, kind mapping.Type) error {
 	return fmt.Errorf("invalid %s field format: %q, expected format is %s", timeTypes[kind].name, text,

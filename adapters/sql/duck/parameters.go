@@ -3,84 +3,74 @@ package duck
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-func isParameter(n node) bool { return n.text(keyClass) == "PARAMETER" }
-
-// parameterNumber returns the n of $n, or 0 for anything else.
-func parameterNumber(n node) int {
-	number, _ := strconv.Atoi(n.text(keyIdentifier))
-	return number
+// binder gives values to the parameters of a statement.
+type binder struct {
+	*execution
+	tables *tableSet
 }
 
-func countParameters(parsed node) (count int) {
-	parsed.walk(func(n node) { count = max(count, parameterNumber(n)) })
-	return min(count, statement.ParametersMax)
+// bindArrays binds the arrays of a statement in DuckDB's dialect, and rejects values that it has no parameter for.
+func (b *binder) bindArrays() error {
+	if len(b.start.Parameters) == 0 {
+		return nil
+	}
+	if count := tree.CountParameters(b.stmt.Root); len(b.start.Parameters) > count {
+		return tree.Invalidf("the parameter $%d has a value, but is not in the statement; write it without quotes, "+
+			"and in a shell as \\$%[1]d", count+1)
+	}
+	return b.arrays.Bind()
 }
 
-// bind replaces the parameters of a statement by constants, so that all later steps treat them as literals. It returns
-// the tree of the statement to run, and sets its SQL.
-func (r *run) bind(original node, values []statement.Parameter) (node, error) {
+// bindParameters binds the client's values, or examples if the statement is only described.
+func (b *binder) bindParameters() error {
+	if b.start.Format == statement.Schema {
+		return b.bindExamples(b.stmt.Root, b.start.Parameters)
+	}
+	return b.bind(b.stmt.Root, b.start.Parameters)
+}
+
+// bind replaces the parameters of a statement by constants, so that all later steps treat them as literals.
+func (b *binder) bind(original *tree.Node, values []statement.Parameter) error {
 	values = typeFactors(original, values)
-	r.parameters = values
-	if len(original.find(isParameter)) == 0 {
-		return original, nil
+	b.parameters = values
+	if !original.Contains(tree.IsParameter) {
+		return nil
 	}
-	parsed := original.clone()
-	if err := r.keepNames(parsed, isParameter); err != nil {
-		return nil, err
+	parsed := original.Clone()
+	if err := b.stmt.KeepNames(parsed, tree.IsParameter); err != nil {
+		return err
 	}
-	for _, parameter := range parsed.find(isParameter) {
-		number := parameterNumber(parameter)
+	for _, parameter := range parsed.Find(tree.IsParameter) {
+		number := tree.ParameterNumber(parameter)
 		if number < 1 || number > len(values) {
-			return nil, fault.Newf(fault.Invalid, CodeInvalid, "the parameter $%s has no value",
-				parameter.text(keyIdentifier))
+			return tree.Invalidf("the parameter $%s has no value", tree.As[tree.Parameter](parameter).Name)
 		}
-		literal, err := r.renderer.parseExpression(r.literalSQL(values[number-1]))
-		if err != nil {
-			return nil, err
+		if err := b.stmt.ReplaceExpression(parameter, b.stmt.Literal(values[number-1])); err != nil {
+			return err
 		}
-		parameter.replaceWith(literal)
 	}
-	return r.replace(parsed)
+	return b.stmt.Replace(parsed)
 }
 
 // typeFactors makes the untyped operands of multiplications numbers. DuckDB rejects a string literal there, which might
 // also be an interval.
-func typeFactors(parsed node, values []statement.Parameter) []statement.Parameter {
+func typeFactors(parsed *tree.Node, values []statement.Parameter) []statement.Parameter {
 	values = slices.Clone(values)
-	for _, product := range parsed.find(func(n node) bool { return n.text(keyFunctionName) == "*" }) {
-		for _, factor := range nodes(product.list(keyChildren)) {
-			if i := parameterNumber(factor) - 1; i >= 0 && i < len(values) {
+	for _, product := range parsed.Find(func(n *tree.Node) bool { return n.FunctionName() == "*" }) {
+		for _, factor := range product.Args() {
+			if i := tree.ParameterNumber(factor) - 1; i >= 0 && i < len(values) {
 				values[i].Type = cmp.Or(values[i].Type, statement.Float64)
 			}
 		}
 	}
 	return values
-}
-
-// literalSQL returns the SQL of a parameter's value.
-func (r *run) literalSQL(p statement.Parameter) string {
-	sql, cast := quoteString(parameterText(p)), parameterCasts[p.Type]
-	if p.Null {
-		sql = "NULL"
-	}
-	if p.Null && p.Type == statement.Text {
-		cast = "VARCHAR"
-	}
-	if p.Type == statement.Decimal {
-		cast = cmp.Or(r.renderer.numeric, cast)
-	}
-	if cast != "" {
-		sql += "::" + cast
-	}
-	return sql
 }
 
 // examples are values of each type, other than "1".
@@ -94,20 +84,20 @@ func exampleOf(t statement.Type) statement.Parameter {
 }
 
 // takesUnit are the functions whose first argument is a unit of time, such as exampleUnit.
-var takesUnit = setOf("date_trunc date_trunc/3 datetrunc date_part datepart date_diff datediff date_sub datesub")
+var takesUnit = tree.SetOf("date_trunc date_trunc/3 datetrunc date_part datepart date_diff datediff date_sub datesub")
 
 const exampleUnit = "day"
 
 // unitParameters returns the indexes of the parameters that are units of time.
-func unitParameters(parsed node) map[int]bool {
+func unitParameters(parsed *tree.Node) map[int]bool {
 	units := map[int]bool{}
-	for _, call := range parsed.find(func(n node) bool { return takesUnit[n.text(keyFunctionName)] }) {
-		unit := call.item(keyChildren, 0)
-		if castsTo(unit, "VARCHAR") {
-			unit = unit.child(keyChild)
+	for _, call := range parsed.Find(func(n *tree.Node) bool { return takesUnit[n.FunctionName()] }) {
+		unit := call.Arg(0)
+		if unit.CastsTo("VARCHAR") {
+			unit = unit.Operand()
 		}
-		if isParameter(unit) {
-			units[parameterNumber(unit)-1] = true
+		if tree.IsParameter(unit) {
+			units[tree.ParameterNumber(unit)-1] = true
 		}
 	}
 	return units
@@ -116,8 +106,8 @@ func unitParameters(parsed node) map[int]bool {
 // bindExamples is bind for a statement that is only described. DuckDB does not describe a statement unless it can infer
 // the type of every parameter, so they get arbitrary values. NULL would change the type of many expressions, and serves
 // only where a string must have a meaning that is not known here, as the format of strptime does.
-func (r *run) bindExamples(original node, declared []statement.Parameter) (node, error) {
-	values := r.inferTypes(original, declared)
+func (b *binder) bindExamples(original *tree.Node, declared []statement.Parameter) error {
+	values := b.inferTypes(original, declared)
 	units := unitParameters(original)
 	for i, v := range values {
 		values[i] = exampleOf(v.Type)
@@ -125,41 +115,43 @@ func (r *run) bindExamples(original node, declared []statement.Parameter) (node,
 			values[i].Text = exampleUnit
 		}
 	}
-	parsed, err := r.bind(original, values)
-	if err != nil || len(values) == 0 {
-		return parsed, err
+	if err := b.bind(original, values); err != nil || len(values) == 0 {
+		return err
 	}
-	rejection := r.withClientPosition(r.widenEmptyResults(), "")
+	rejection := b.stmt.ClientError(b.tables.widenEmptyResults(), "")
 	if rejection == nil {
-		return parsed, nil
+		return nil
 	}
-	for i, v := range r.parameters {
-		values[i].Null = parameterCasts[v.Type] == "" && !units[i]
+	for i, v := range b.parameters {
+		values[i].Null = tree.ParameterCasts[v.Type] == "" && !units[i]
 	}
-	parsed, err = r.bind(original, values)
-	if err != nil || r.widenEmptyResults() != nil {
-		return nil, rejection
+	if b.bind(original, values) != nil || b.tables.widenEmptyResults() != nil {
+		return rejection
 	}
-	return parsed, nil
+	return nil
 }
 
 // inferTypes returns all parameters of a statement, with the types that the client has declared or else DuckDB infers.
-func (r *run) inferTypes(parsed node, declared []statement.Parameter) []statement.Parameter {
-	all := make([]statement.Parameter, max(len(declared), r.parameterCount, countParameters(parsed)))
+func (b *binder) inferTypes(parsed *tree.Node, declared []statement.Parameter) []statement.Parameter {
+	count := max(len(declared), tree.CountParameters(parsed))
+	if b.postgres != nil {
+		count = max(count, b.postgres.ParameterCount)
+	}
+	all := make([]statement.Parameter, count)
 	copy(all, declared)
-	for _, cast := range parsed.find(func(n node) bool { return castsTo(n, "TIMESTAMP", "DATE") }) {
+	for _, cast := range parsed.Find(func(n *tree.Node) bool { return n.CastsTo("TIMESTAMP", "DATE") }) {
 		// DuckDB would infer the type with which the cast is compared.
-		if i := parameterNumber(cast.child(keyChild)) - 1; i >= 0 && i < len(all) {
-			all[i].Type = cmp.Or(all[i].Type, zonelessParameters[valueType(cast)])
+		if i := tree.ParameterNumber(cast.Operand()) - 1; i >= 0 && i < len(all) {
+			all[i].Type = cmp.Or(all[i].Type, zonelessParameters[cast.TypeID()])
 		}
 	}
-	inferred, retries := r.parameterTypes(r.sql, len(all)), 0
+	inferred, retries := b.parameterTypes(b.stmt.SQL(), len(all)), 0
 	for i := range all {
 		all[i].Type = cmp.Or(all[i].Type&^statement.Array, inferred[i])
 	}
 	for i := range all {
 		if all[i].Type == statement.Unknown && len(all) > 1 && retries < inferenceRetriesMax {
-			all[i].Type = r.inferAlone(parsed.clone(), all, i)
+			all[i].Type = b.inferAlone(parsed.Clone(), all, i)
 			retries++
 		}
 	}
@@ -172,54 +164,38 @@ const inferenceRetriesMax = 32
 
 // inferAlone infers the type of parameter i with examples for the others. DuckDB gives up at the first parameter that
 // it cannot resolve, but the meaning of a time with an offset depends on its type.
-func (r *run) inferAlone(probe node, all []statement.Parameter, i int) statement.Type {
+func (b *binder) inferAlone(probe *tree.Node, all []statement.Parameter, i int) statement.Type {
 	all = typeFactors(probe, all)
-	err := r.rewriteEach(probe, func(n node) (string, []node) {
-		if other := parameterNumber(n) - 1; other >= 0 && other < len(all) && other != i {
-			return r.literalSQL(exampleOf(all[other].Type)), nil
+	err := b.stmt.Rewrite(probe, func(n *tree.Node) (string, []*tree.Node) {
+		if other := tree.ParameterNumber(n) - 1; other >= 0 && other < len(all) && other != i {
+			return b.stmt.Literal(exampleOf(all[other].Type)), nil
 		}
 		return "", nil
 	})
-	for _, parameter := range probe.find(isParameter) {
-		parameter[keyIdentifier] = "1"
+	for _, parameter := range probe.Find(tree.IsParameter) {
+		tree.As[tree.Parameter](parameter).Name = "1"
 	}
-	sql, errRender := r.renderer.deserialize(probe)
+	sql, errRender := b.stmt.Deserialize(probe)
 	if err != nil || errRender != nil {
 		return statement.Unknown
 	}
-	return r.parameterTypes(sql, 1)[0]
+	return b.parameterTypes(sql, 1)[0]
 }
 
 // parameterTypes returns what DuckDB infers. It ignores errors, since the statement may be valid with values.
-func (r *run) parameterTypes(sql string, count int) []statement.Type {
+func (b *binder) parameterTypes(sql string, count int) []statement.Type {
 	types := make([]statement.Type, count)
 	var prepared mapping.PreparedStatement
 	defer mapping.DestroyPrepare(&prepared)
-	if count == 0 || mapping.Prepare(r.db.conn, sql, &prepared) == mapping.StateError {
+	if count == 0 || mapping.Prepare(b.db.conn, sql, &prepared) == mapping.StateError {
 		return types
 	}
 	for i := range types {
 		kind := mapping.ParamType(prepared, mapping.IdxT(i+1))
 		types[i] = clientTypes[kind].Type
-		if r.dialect == statement.PostgreSQL && isZoneless(kind) {
+		if b.postgres != nil && isZoneless(kind) {
 			types[i] = statement.LocalTimestamp
 		}
 	}
 	return types
-}
-
-// substitute returns the tree of an expression, with arguments in place of its parameters.
-func (r *run) substitute(sql string, arguments []node) (node, error) {
-	expression, err := r.renderer.parseExpression(sql)
-	if err != nil {
-		return nil, err
-	}
-	for _, parameter := range expression.find(isParameter) {
-		number := parameterNumber(parameter)
-		if number > len(arguments) {
-			return nil, fault.New(fault.Invalid, CodeInvalid, "a function is called with too few arguments")
-		}
-		parameter.replaceWith(arguments[number-1].clone())
-	}
-	return expression, nil
 }

@@ -5,11 +5,11 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
-// parser converts between SQL and syntax trees. A statement needs several conversions, so they are prepared once, on a
-// connection that binds nothing else.
+// parser is the tree.Engine, which converts between SQL and syntax trees. A statement needs several conversions, so
+// they are prepared once, on a connection that binds nothing else.
 type parser struct {
 	conn                   mapping.Connection
 	serialize, deserialize conversion
@@ -26,6 +26,14 @@ func (p *parser) open(db mapping.Database) error {
 		p.serialize.prepare(p.conn, "SELECT system.json_serialize_sql($1::VARCHAR)"),
 		p.deserialize.prepare(p.conn, "SELECT system.json_deserialize_sql($1::VARCHAR::JSON)"),
 	)
+}
+
+// Serialize is json_serialize_sql.
+func (p *parser) Serialize(sql string) (string, error) { return p.serialize.call(sql) }
+
+// Deserialize is json_deserialize_sql.
+func (p *parser) Deserialize(serialized string) (string, error) {
+	return p.deserialize.call(serialized)
 }
 
 func (p *parser) close() {
@@ -58,4 +66,4 @@ func (c *conversion) call(text string) (string, error) {
 	return converted, nil
 }
 
-var errInvalidText = fault.New(fault.Invalid, CodeInvalid, "the statement is not valid UTF-8")
+var errInvalidText = tree.Invalid("the statement is not valid UTF-8")

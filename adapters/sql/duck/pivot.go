@@ -5,32 +5,28 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/duckdb/duckdb-go/v2/mapping"
-
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const typePivot = "PIVOT"
-
-// isPivotColumn reports whether n is one "expressions IN (entries)" of a PIVOT.
-func isPivotColumn(n node) bool { return len(n.list(keyPivotExpressions)) > 0 }
+func isPivotColumn(n *tree.Node) bool { return len(tree.Peek[tree.PivotColumn](n).Expressions) > 0 }
 
 // typePivots respells the values of each PIVOT as DuckDB prints those of its expressions, since it compares the two as
 // strings.
-func (r *run) typePivots(parsed node) error {
-	pivots := parsed.find(isPivotColumn)
+func (r *run) typePivots(parsed *tree.Node) error {
+	pivots := parsed.Find(isPivotColumn)
 	if len(pivots) == 0 {
 		return nil
 	}
-	types, err := r.pivotTypes(parsed.clone())
+	types, err := r.pivotTypes(parsed.Clone())
 	if err != nil {
-		r.reject(messageUntyped)
+		r.notices.reject(messageUntyped)
 	}
 	for i, kinds := range types {
 		if cmp.Or(kinds...) == "" {
 			continue
 		}
-		for _, entry := range nodes(pivots[i].list("entries")) {
+		for _, entry := range tree.As[tree.PivotColumn](pivots[i]).Entries {
 			if err := r.respell(entry, kinds); err != nil {
 				return err
 			}
@@ -39,65 +35,52 @@ func (r *run) typePivots(parsed node) error {
 	return nil
 }
 
-// pivotTypes returns the scalarType of the expressions of each pivot column. To find them in the plan, it wraps each in
+// pivotTypes returns the ScalarSQL of the expressions of each pivot column. To find them in the plan, it wraps each in
 // a struct with a unique field name.
-func (r *run) pivotTypes(probe node) (types [][]string, err error) {
+func (r *run) pivotTypes(probe *tree.Node) (types [][]string, err error) {
 	fields := map[string]*string{}
-	for _, pivot := range probe.find(isPivotColumn) {
-		expressions := nodes(pivot.list(keyPivotExpressions))
+	for _, pivot := range probe.Find(isPivotColumn) {
+		expressions := tree.As[tree.PivotColumn](pivot).Expressions
 		kinds := make([]string, len(expressions))
 		types = append(types, kinds)
 		for i, expression := range expressions {
 			field := fmt.Sprint("_pivot_type_", len(fields))
 			fields[field] = &kinds[i]
-			wrapped, err := r.substitute("struct_pack("+field+" := $1)", []node{expression})
-			if err != nil {
+			if err := r.stmt.ReplaceExpression(expression, "struct_pack("+field+" := $1)", expression); err != nil {
 				return nil, err
 			}
-			expression.replaceWith(wrapped)
 		}
 	}
-	rendered, err := r.renderer.statement(probe)
+	rendered, err := r.stmt.Render(probe)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := r.boundPlan(rendered.sql)
-	plan.walk(func(n node) {
-		if kind := fields[n.text("first")]; kind != nil {
-			*kind = scalarType(n.child("second"))
+	plan, err := r.tables.planner().Bound(rendered.SQL)
+	if err != nil {
+		return nil, err
+	}
+	plan.EachField(func(name string, of tree.Type) {
+		if kind := fields[name]; kind != nil {
+			*kind = of.ScalarSQL()
 		}
 	})
-	return types, err
-}
-
-// scalarType returns the SQL for a type of a plan, or "" for strings and nested types.
-func scalarType(kind node) string {
-	switch id, details := kind.text(keyID), kind.child(keyTypeInfo); {
-	case id == "DECIMAL":
-		return fmt.Sprintf("DECIMAL(%d, %d)", details.number(keyWidth), details.number(keyScale))
-	case id == "TIMESTAMP_SEC":
-		return "TIMESTAMP_S"
-	case id == "VARCHAR", id == "NULL", details != nil:
-		return ""
-	default:
-		return id
-	}
+	return types, nil
 }
 
 // respell converts the values of an entry to these types, unless that rounds them. Its column keeps its name.
-func (r *run) respell(entry node, kinds []string) error {
+func (r *run) respell(entry *tree.Node, kinds []string) error {
 	var names []string
-	values := pivotValues(entry, len(kinds))
+	values, all := tree.PivotValues(entry, len(kinds))
 	if values == nil {
 		return nil
 	}
 	for i := range min(len(values), len(kinds)) {
-		sql, err := r.renderer.expression(values[i])
+		sql, err := r.stmt.ExpressionSQL(values[i])
 		if err != nil {
 			return err
 		}
-		if values[i].text(keyClass) == typeColumn { // a name stands for its text
-			sql = quoteString(lastName(values[i]))
+		if values[i].Kind() == tree.KindColumn { // a name stands for its text
+			sql = tree.QuoteString(values[i].ColumnName())
 		}
 		name, _, err := r.db.query("SELECT coalesce((" + sql + ")::VARCHAR, 'NULL')")
 		if err != nil {
@@ -107,23 +90,21 @@ func (r *run) respell(entry node, kinds []string) error {
 		if kinds[i] == "" {
 			continue
 		}
-		if kinds[i] == typeInstant && zoned.MatchString(name) {
-			sql = quoteString(canonicalTime(name, mapping.TypeTimestampTZ))
+		if kinds[i] == tree.TypeInstant && tree.Zoned.MatchString(name) {
+			sql = tree.QuoteString(tree.CanonicalTime(name))
 		}
 		cast := "CAST(" + sql + " AS " + kinds[i] + ")"
 		text, equal, err := r.db.query("SELECT " + cast + "::VARCHAR WHERE " + cast + " = " + sql)
 		if err != nil {
-			return fault.New(fault.Invalid, CodeInvalid, "a value of PIVOT: "+fault.From(err).Message())
+			return tree.Invalid("a value of PIVOT: " + fault.From(err).Message())
 		}
 		if equal && !r.fractions.isRoundedTo(name, text, kinds[i]) {
-			respelled, err := r.renderer.parseExpression(quoteString(text))
-			if err != nil {
+			if err := r.stmt.ReplaceExpression(values[i], tree.QuoteString(text)); err != nil {
 				return err
 			}
-			values[i].replaceWith(respelled)
 		}
 	}
-	entry[keyAlias] = cmp.Or(entry.text(keyAlias), strings.Join(names, "_"))
-	entry.child(keyStarExpr)[keyAlias] = entry[keyAlias]
+	entry.SetAlias(cmp.Or(entry.Alias(), strings.Join(names, "_")))
+	all.SetAlias(entry.Alias())
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -25,35 +26,35 @@ const promQLMacro = `CREATE MACRO IF NOT EXISTS promql
 
 // definePromQL defines promql(), if the statement calls it. A call with parameters cannot be evaluated for the format
 // Schema, which then describes the statement as if all results were empty.
-func (r *run) definePromQL(parsed node) error {
-	found := tableCalls(parsed, "promql")
+func (ts *tableSet) definePromQL() error {
+	found := tree.TableCalls(ts.stmt.Root, "promql")
 	if len(found) == 0 {
 		return nil
 	}
-	r.labels = referencedNames(parsed)
-	hasParameter := func(call node) bool { return len(call.find(isParameter)) > 0 }
-	if r.format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
-		r.results[statement.PromQL{}] = &table{kind: kindPromQL, columns: columnsOf(nil)} // it is never read
+	ts.labels = referencedNames(ts.stmt.Root)
+	hasParameter := func(call *tree.Node) bool { return call.Contains(tree.IsParameter) }
+	if ts.start.Format == statement.Schema && slices.ContainsFunc(found, hasParameter) {
+		ts.results[statement.PromQL{}] = &table{kind: kindPromQL, columns: columnsOf(nil)} // it is never read
 	}
-	return r.db.create(promQLMacro)
+	return ts.db.create(promQLMacro)
 }
 
 // bindPromQL evaluates a query and caches the result. The columns are known only from the result.
-func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
-	if empty := r.results[statement.PromQL{}]; empty != nil { // see definePromQL
+func (ts *tableSet) bindPromQL(arguments []mapping.Value) (*table, error) {
+	if empty := ts.results[statement.PromQL{}]; empty != nil { // see definePromQL
 		return empty, nil
 	}
 	query, err := promQLOf(arguments)
-	if err != nil || r.results[query] != nil {
-		return r.results[query], err
+	if err != nil || ts.results[query] != nil {
+		return ts.results[query], err
 	}
-	response, err := r.do(wire.Request{PromQL: &query, BytesMax: r.heldBytesLeft.Load()})
+	response, err := ts.link.do(wire.Request{PromQL: &query, BytesMax: ts.link.heldBytesLeft.Load()})
 	if err != nil {
 		return nil, err
 	}
-	r.hold(response.Series)
+	ts.link.hold(response.Series)
 	for _, warning := range response.Warnings {
-		r.warn(warning)
+		ts.notices.warn(warning)
 	}
 	labels := map[string]bool{}
 	for _, s := range response.Series {
@@ -64,10 +65,10 @@ func (r *run) bindPromQL(arguments []mapping.Value) (*table, error) {
 	if len(labels) > statement.TagsMax {
 		return nil, statement.ErrTooWide
 	}
-	t := heldTable(r.columnsFor("promql()", slices.Sorted(maps.Keys(labels)), r.labels), response.Series)
+	t := heldTable(ts.columnsFor("promql()", slices.Sorted(maps.Keys(labels)), ts.labels), response.Series)
 	t.kind = kindPromQL
-	r.results[query] = t
-	r.steps = append(r.steps, promQLStep(query, t.rows))
+	ts.results[query] = t
+	ts.steps = append(ts.steps, promQLStep(query, t.rows))
 	return t, nil
 }
 
@@ -77,9 +78,9 @@ var missingColumn = regexp.MustCompile(
 
 // widenEmptyResults gives PromQL results without series the columns that the statement expects of them. They have no
 // labels, and a statement that works must not fail when its query finds nothing. It returns the error that remains.
-func (r *run) widenEmptyResults() (err error) {
+func (ts *tableSet) widenEmptyResults() (err error) {
 	for range statement.TagsMax {
-		_, err = r.describe(r.sql)
+		_, err = ts.describe(ts.stmt.SQL())
 		if err == nil {
 			return nil
 		}
@@ -88,10 +89,11 @@ func (r *run) widenEmptyResults() (err error) {
 			break
 		}
 		name, widened := strings.Join(found[1:], ""), false
-		for _, t := range r.results {
-			if t.rows == 0 && !slices.ContainsFunc(t.columns, func(c column) bool { return sameName(c.name, name) }) {
+		for _, t := range ts.results {
+			if t.rows == 0 &&
+				!slices.ContainsFunc(t.columns, func(c column) bool { return tree.SameName(c.name, name) }) {
 				t.columns, widened = append(t.columns, tagColumn(name)), true
-				clear(r.described)
+				clear(ts.described)
 			}
 		}
 		if !widened {
@@ -104,7 +106,7 @@ func (r *run) widenEmptyResults() (err error) {
 // promQLOf checks the arguments of promql(): the query, one time or two, and with two a step.
 func promQLOf(arguments []mapping.Value) (query statement.PromQL, err error) {
 	invalid := func(problem string) (statement.PromQL, error) {
-		return statement.PromQL{}, fault.New(fault.Invalid, CodeInvalid, "promql(query, from, to, step): "+problem)
+		return statement.PromQL{}, tree.Invalid("promql(query, from, to, step): " + problem)
 	}
 	if slices.ContainsFunc(arguments, mapping.IsNullValue) {
 		return invalid("an argument is NULL")
@@ -124,11 +126,11 @@ func promQLOf(arguments []mapping.Value) (query statement.PromQL, err error) {
 	}
 	interval := mapping.GetInterval(arguments[3])
 	months, days, micros := mapping.IntervalMembers(&interval)
-	step := float64(days)*day + float64(micros)
+	step := float64(days)*tree.Day + float64(micros)
 	switch {
 	case query.From > query.To:
 		return invalid("from is after to")
-	case months != 0 || step < millisecond || step > stepDaysMax*day:
+	case months != 0 || step < tree.Millisecond || step > stepDaysMax*tree.Day:
 		return invalid("step must be from 1 millisecond to 36,500 days; months and years have no fixed length")
 	}
 	query.Step = time.Duration(step) * time.Microsecond
@@ -137,3 +139,11 @@ func promQLOf(arguments []mapping.Value) (query statement.PromQL, err error) {
 
 // stepDaysMax keeps a step within the range of time.Duration.
 const stepDaysMax = 36_500
+
+// evaluateCalls evaluates the calls of promql() and aggregate(), by having DuckDB bind them.
+func (ts *tableSet) evaluateCalls() error {
+	if ts.stmt.Root.Contains(isRemoteCall) {
+		_ = ts.widenEmptyResults() // running the statement reports the error
+	}
+	return ts.link.failure()
+}

@@ -15,37 +15,38 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
-// writeTyped writes the result of r.sql in the format Rows or Schema.
-func (r *run) writeTyped(format statement.Format) error {
-	description, selectList, err := r.describeResult()
+// writeTyped writes the result of the statement in the format Rows or Schema.
+func (o *output) writeTyped(format statement.Format) error {
+	description, selectList, err := o.describeResult()
 	if err != nil {
 		return err
 	}
-	if err := r.sendWarnings(); err != nil {
+	if err := o.sendWarnings(); err != nil {
 		return err
 	}
 	header := sqlrows.AppendDescription(nil, description)
 	if format == statement.Schema {
-		return os.WriteFile(r.db.options.Output, header, 0o600)
+		return os.WriteFile(o.db.options.Output, header, 0o600)
 	}
 	before := "SELECT " + selectList + " FROM ("
-	err = r.db.stream(before+r.sql+"\n)", func(result *streamedResult, to io.Writer) error {
+	err = o.db.stream(before+o.stmt.SQL()+"\n)", func(result *streamedResult, to io.Writer) error {
 		if _, err := to.Write(header); err != nil {
 			return err
 		}
 		return writeRows(result, description.Columns, to)
 	})
-	return r.withClientPosition(err, before)
+	return o.stmt.ClientError(err, before)
 }
 
-// describeResult returns the description of r.sql, and a select list that converts its columns to the described types.
-func (r *run) describeResult() (d statement.Description, selectList string, err error) {
-	columns, err := r.describe(r.sql)
+// describeResult returns the description of the statement, and a select list that converts its columns to the
+// described types.
+func (o *output) describeResult() (d statement.Description, selectList string, err error) {
+	columns, err := o.resultColumns()
 	if err != nil {
-		return d, "", r.withClientPosition(err, "")
+		return d, "", err
 	}
-	for i, p := range r.parameters {
-		if r.arrays[i] {
+	for i, p := range o.parameters {
+		if o.arrays.Elements[i] {
 			p.Type = cmp.Or(p.Type, statement.Text) | statement.Array
 		}
 		d.Parameters = append(d.Parameters, p.Type)
@@ -53,7 +54,7 @@ func (r *run) describeResult() (d statement.Description, selectList string, err 
 	items := make([]string, len(columns))
 	for i, c := range columns {
 		t := columnType(c.kind)
-		if r.holdsLocalTimes(i, c.kind) {
+		if o.holdsLocalTimes(i, c.kind) {
 			t.Type = statement.LocalTimestamp
 		}
 		d.Columns = append(d.Columns, statement.Column{Name: c.name, Type: t.Type})

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/sqlrows"
-	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
@@ -180,7 +180,7 @@ func TestParametersArePushedDown(t *testing.T) {
 func TestErrorsWithParametersHavePositions(t *testing.T) {
 	for text, want := range map[string]int{"SELECT $1, hst FROM cpu": 12, "SELECT $1, $2": 0} {
 		_, err := run(t, newSource(), text, statement.Rows, statement.Parameter{Text: "a long value"})
-		if fault.KindOf(err) != fault.Invalid || duck.PositionOf(fault.From(err)) != want {
+		if fault.KindOf(err) != fault.Invalid || tree.PositionOf(fault.From(err)) != want {
 			t.Errorf("%s\n%v, want an error at %d", text, err, want)
 		}
 	}

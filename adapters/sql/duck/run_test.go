@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -86,51 +86,51 @@ func TestInvalidStatements(t *testing.T) {
 		position      int
 	}{
 		"SELECT FORM x y": {
-			duck.CodeInvalid, `syntax error at or near "y"`, 15,
+			tree.CodeInvalid, `syntax error at or near "y"`, 15,
 		},
 		"SELECT 'é', hst FROM cpu": {
-			duck.CodeInvalid, `Referenced column "hst" not found`, 13,
+			tree.CodeInvalid, `Referenced column "hst" not found`, 13,
 		},
 		"SELECT hst FROM cpu": {
-			duck.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8,
+			tree.CodeInvalid, `Referenced column "hst" not found in FROM clause!`, 8,
 		},
 		"SELECT * FROM nope": {
 			"metric_not_found", `no metric is called "nope"`, 15,
 		},
 		"SELECT 1; SELECT 2": {
-			duck.CodeInvalid, "there are several statements", 0,
+			tree.CodeInvalid, "there are several statements", 0,
 		},
-		"-- nothing": {duck.CodeInvalid, "there is no statement", 0},
-		"SELECT * FROM CPU JOIN cpu USING (time)":    {duck.CodeInvalid, "differ only in case", 0},
-		"SELECT value FROM cpu WHERE host::INT = 12": {duck.CodeInvalid, "Could not convert string", 0},
+		"-- nothing": {tree.CodeInvalid, "there is no statement", 0},
+		"SELECT * FROM CPU JOIN cpu USING (time)":    {tree.CodeInvalid, "differ only in case", 0},
+		"SELECT value FROM cpu WHERE host::INT = 12": {tree.CodeInvalid, "Could not convert string", 0},
 		"SELECT * FROM cpu WHERE time > 'yesterday'": {
-			duck.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32,
+			tree.CodeInvalid, `invalid timestamp field format: "yesterday"`, 32,
 		},
-		"SELECT * FROM cpu WHERE time > 5":    {duck.CodeInvalid, "Cannot compare values", 25},
-		"SELECT 'é', read_text('x') FROM cpu": {duck.CodeInvalid, "x", 13},
+		"SELECT * FROM cpu WHERE time > 5":    {tree.CodeInvalid, "Cannot compare values", 25},
+		"SELECT 'é', read_text('x') FROM cpu": {tree.CodeInvalid, "x", 13},
 		"SELECT 'é' FROM Read_Text('x')": {
-			duck.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17,
+			tree.CodeInvalid, "statements may not use the function read_text: it reaches files or the network", 17,
 		},
 		"SELECT averge(value) FROM cpu": {
-			duck.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8,
+			tree.CodeInvalid, "Scalar Function with name averge does not exist! Did you mean", 8,
 		},
 		"/* é */ EXPLAIN SELECT hst FROM cpu": {
-			duck.CodeInvalid, `Referenced column "hst" not found`, 24,
+			tree.CodeInvalid, `Referenced column "hst" not found`, 24,
 		},
-		"SELECT 1e3, avg(value), host::INT FROM cpu GROUP BY ALL": {duck.CodeInvalid, "Could not convert string", 29},
-		"SELECT '2025-10-26T00:00:00+02:00'::DATE":                {duck.CodeInvalid, "write TIMESTAMPTZ", 35},
-		"FROM promql('up', now(), now(), INTERVAL 1 MONTH)":       {duck.CodeInvalid, "step must be", 0},
-		"FROM promql('up', '1971-01-01', '1970-01-01', 60)":       {duck.CodeInvalid, "from is after to", 0},
-		"FROM promql(NULL)": {duck.CodeInvalid, "an argument is NULL", 0},
+		"SELECT 1e3, avg(value), host::INT FROM cpu GROUP BY ALL": {tree.CodeInvalid, "Could not convert string", 29},
+		"SELECT '2025-10-26T00:00:00+02:00'::DATE":                {tree.CodeInvalid, "write TIMESTAMPTZ", 35},
+		"FROM promql('up', now(), now(), INTERVAL 1 MONTH)":       {tree.CodeInvalid, "step must be", 0},
+		"FROM promql('up', '1971-01-01', '1970-01-01', 60)":       {tree.CodeInvalid, "from is after to", 0},
+		"FROM promql(NULL)": {tree.CodeInvalid, "an argument is NULL", 0},
 		"SELECT hst FROM promql('mem')": {
-			duck.CodeInvalid, `Referenced column "hst" not found`, 8,
+			tree.CodeInvalid, `Referenced column "hst" not found`, 8,
 		},
 	} {
 		_, err := run(t, newSource(), text, statement.JSON)
 		e := (*fault.Error)(nil)
 		if !errors.As(err, &e) || e.Code() != want.code || !strings.Contains(e.Message(), want.message) ||
-			want.position > 0 && duck.PositionOf(e) != want.position {
-			t.Errorf("%s\n%v at %d, want %+v", text, err, duck.PositionOf(fault.From(err)), want)
+			want.position > 0 && tree.PositionOf(e) != want.position {
+			t.Errorf("%s\n%v at %d, want %+v", text, err, tree.PositionOf(fault.From(err)), want)
 		}
 	}
 }

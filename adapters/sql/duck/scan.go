@@ -9,7 +9,7 @@ import (
 
 // scan is one pass over a table, shared by several threads. It holds one page at a time.
 type scan struct {
-	run          *run
+	link         *link
 	table        *table
 	columns      []int // index in table.columns of each output column
 	keptBytesMax int64
@@ -28,12 +28,12 @@ type scan struct {
 // keptBytesMax bounds the metrics that stay in memory after a scan. Recursive queries repeat it thousands of times.
 const keptBytesMax = 16 << 20
 
-func newScan(r *run, t *table) *scan {
-	s := &scan{run: r, table: t, keptBytesMax: keptBytesMax}
+func newScan(l *link, t *table) *scan {
+	s := &scan{link: l, table: t, keptBytesMax: keptBytesMax}
 	if held := t.held.Load(); held != nil {
 		s.mu.series = *held
 	} else {
-		s.mu.reads = t.selected.reads(t.metric)
+		s.mu.reads = t.reads()
 	}
 	return s
 }
@@ -82,9 +82,9 @@ func (s *scan) next(rowsMax int) (pieces []piece, rows int, err error) {
 func (s *scan) nextPage() error {
 	m := &s.mu
 	if m.number == 0 {
-		m.number = int(s.run.scans.Add(1))
+		m.number = int(s.link.scans.Add(1))
 	}
-	page, err := s.run.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: m.reads[0]}})
+	page, err := s.link.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: m.reads[0]}})
 	if err != nil {
 		m.reads, m.number = nil, 0
 		return err
@@ -106,7 +106,7 @@ func (s *scan) nextPage() error {
 	}
 	if m.bytes > s.keptBytesMax {
 		m.kept = nil
-	} else if len(m.reads) == 0 && s.run.hold(m.kept) {
+	} else if len(m.reads) == 0 && s.link.hold(m.kept) {
 		s.table.held.Store(&m.kept)
 	}
 	return nil
@@ -117,6 +117,6 @@ func (s *scan) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.number != 0 {
-		_, _ = s.run.do(wire.Request{CloseScan: s.mu.number}) // if the node is gone, the process is about to end
+		_, _ = s.link.do(wire.Request{CloseScan: s.mu.number}) // if the node is gone, the process is about to end
 	}
 }

@@ -5,44 +5,29 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
-
-// foldCase puts a name into lower case as DuckDB and PostgreSQL do, which change only ASCII letters.
-func foldCase(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r - 'A' + 'a'
-		}
-		return r
-	}, name)
-}
-
-// sameName compares names as DuckDB does.
-func sameName(a, b string) bool { return foldCase(a) == foldCase(b) }
 
 // allNames stands for a star or a whole row among the names of a statement.
 const allNames = "*"
 
 // referencedNames returns the names by which a statement refers to columns.
-func referencedNames(parsed node) (names []string) {
+func referencedNames(parsed *tree.Node) (names []string) {
 	tables := map[string]bool{}
-	parsed.walk(func(n node) {
-		if n[keyClass] == nil {
-			tables[foldCase(aliasOf(n))] = true
+	parsed.Walk(func(n *tree.Node) {
+		if !n.IsExpression() {
+			tables[tree.FoldCase(tree.AliasOf(n))] = true
 		}
-		if name := lastName(n); name != "" {
-			names = appendNew(names, name)
+		if name := n.ColumnName(); name != "" {
+			names = tree.AppendNew(names, name)
 		}
-		if isStar(n) {
-			names = appendNew(names, allNames)
+		if tree.IsStar(n) {
+			names = tree.AppendNew(names, allNames)
 		}
-		for _, name := range n.list(keyUsingColumns) {
-			names = appendNew(names, fmt.Sprint(name))
-		}
+		names = tree.AppendNew(names, tree.Peek[tree.Join](n).Using...)
 	})
-	if slices.ContainsFunc(names, func(name string) bool { return tables[foldCase(name)] }) {
-		names = appendNew(names, allNames)
+	if slices.ContainsFunc(names, func(name string) bool { return tables[tree.FoldCase(name)] }) {
+		names = tree.AppendNew(names, allNames)
 	}
 	return names
 }
@@ -50,19 +35,17 @@ func referencedNames(parsed node) (names []string) {
 // columnsFor is columnsOf for a statement that refers to these names. Of tags that differ only in case, the one that it
 // spells exactly gets the name, unless it also spells the first of them, or uses a name with a prefix. Nothing says
 // which tag its author has in mind, so it gets a warning.
-func (r *run) columnsFor(table string, tagKeys, names []string) []column {
+func (ts *tableSet) columnsFor(table string, tagKeys, names []string) []column {
 	columns := columnsOf(tagKeys)
-	refersTo := func(name string) bool {
-		return slices.ContainsFunc(names, func(other string) bool { return sameName(name, other) })
-	}
+	refersTo := func(name string) bool { return tree.HasName(names, name) }
 	byName := map[string][]*column{}
 	for i, c := range columns {
-		byName[foldCase(c.tag)] = append(byName[foldCase(c.tag)], &columns[i])
+		byName[tree.FoldCase(c.tag)] = append(byName[tree.FoldCase(c.tag)], &columns[i])
 	}
 	for i := range columns {
 		owner := &columns[i]
 		var rivals []*column
-		for _, c := range byName[foldCase(owner.tag)] {
+		for _, c := range byName[tree.FoldCase(owner.tag)] {
 			if c != owner {
 				rivals = append(rivals, c)
 			}
@@ -71,23 +54,25 @@ func (r *run) columnsFor(table string, tagKeys, names []string) []column {
 			slices.ContainsFunc(rivals, func(c *column) bool { return refersTo(c.name) }) {
 			continue
 		}
-		spelled := slices.IndexFunc(rivals, func(c *column) bool { return r.spells(names, c.tag) })
-		if spelled >= 0 && !r.spells(names, owner.tag) {
+		spelled := slices.IndexFunc(rivals, func(c *column) bool { return ts.spells(names, c.tag) })
+		if spelled >= 0 && !ts.spells(names, owner.tag) {
 			rival := rivals[spelled]
 			owner.name, rival.name = strings.TrimSuffix(rival.name, rival.tag)+owner.tag, rival.tag
 			owner, rivals[spelled] = rival, owner
 		}
-		r.warn(fmt.Sprintf("%s has tags that differ only in case; in this statement the tag %s is the column %s, "+
-			"and the tag %s is %s", table, owner.tag, owner.name, rivals[0].tag, rivals[0].name))
+		ts.notices.warn(
+			fmt.Sprintf("%s has tags that differ only in case; in this statement the tag %s is the column %s, "+
+				"and the tag %s is %s", table, owner.tag, owner.name, rivals[0].tag, rivals[0].name),
+		)
 	}
 	return columns
 }
 
 // spells reports whether one of a statement's names is exactly a key. PostgreSQL folds those without quotes.
-func (r *run) spells(names []string, key string) bool {
+func (ts *tableSet) spells(names []string, key string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		if r.dialect == statement.PostgreSQL && !strings.Contains(r.written.sql, quoteName(name)) {
-			return foldCase(name) == key
+		if ts.postgres != nil {
+			name = ts.postgres.Spelling(name)
 		}
 		return name == key
 	})

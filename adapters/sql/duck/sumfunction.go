@@ -39,22 +39,22 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/pushdown"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // Aggregate functions that add doubles as the nodes do.
 const (
-	compensatedSum   = "compensated_sum"
-	compensatedAvg   = "compensated_avg"
-	compensatedMerge = "compensated_merge" // adds partial sums and their rounding errors
+	compensatedSum = "compensated_sum"
+	compensatedAvg = "compensated_avg"
 )
 
 func (i *instance) registerSums() error {
 	return errors.Join(
 		i.registerSum(compensatedSum, 1, C.raftmetrics_sum_finalize),
 		i.registerSum(compensatedAvg, 1, C.raftmetrics_avg_finalize),
-		i.registerSum(compensatedMerge, 2, C.raftmetrics_sum_finalize),
+		i.registerSum(pushdown.CompensatedMerge, 2, C.raftmetrics_sum_finalize),
 	)
 }
 

@@ -3,6 +3,8 @@ package duck
 import (
 	"cmp"
 	"strings"
+
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 )
 
 const warningInexact = "sum and avg may have rounding errors in this statement, because it could not be rewritten; " +
@@ -11,7 +13,7 @@ const warningInexact = "sum and avg may have rounding errors in this statement, 
 // compensatedName returns the function that replaces a sum or an average of doubles, or "" for other functions.
 func compensatedName(function string) string {
 	function = strings.ToLower(function)
-	switch cmp.Or(synonyms[function], function) {
+	switch cmp.Or(tree.Synonyms[function], function) {
 	case "sum":
 		return compensatedSum
 	case "avg":
@@ -20,35 +22,34 @@ func compensatedName(function string) string {
 	return ""
 }
 
-func isSum(n node) bool { return compensatedName(n.text(keyFunctionName)) != "" }
+func isSum(n *tree.Node) bool { return compensatedName(n.FunctionName()) != "" }
 
 // compensate replaces a call of sum or avg. DuckDB's C API passes wrong rows or states to an aggregate that has an
 // ORDER BY, a frame that is the whole partition, or a frame that can be streamed. The order does not matter to a sum,
 // and those frames are replaced by equivalent ones that DuckDB does not treat specially.
-func (r *run) compensate(call node) error {
-	call[keyFunctionName] = compensatedName(call.text(keyFunctionName))
-	if call.text(keyClass) != "WINDOW" {
-		call.child(keyOrderBys)[keyOrders] = []any{}
+func (r *run) compensate(call *tree.Node) error {
+	tree.As[tree.Call](call).Name = compensatedName(call.FunctionName())
+	if call.Is(tree.KindFunction) {
+		tree.As[tree.Modifier](tree.As[tree.Function](call).OrderBy).Orders = nil
 		return nil
 	}
-	call[keyArgOrders] = []any{}
-	unordered := len(call.list(keyOrders)) == 0
+	window := tree.As[tree.Window](call)
+	window.ArgOrders = nil
+	unordered := len(window.Orders) == 0
 	isUnbounded := func(bound string) bool {
 		includesPeers := bound == "CURRENT_ROW_RANGE" || bound == "CURRENT_ROW_GROUPS"
 		return strings.HasPrefix(bound, "UNBOUNDED") || (unordered && includesPeers)
 	}
 	var following string
 	switch {
-	case isUnbounded(call.text(keyStart)) && isUnbounded(call.text(keyEnd)):
+	case isUnbounded(window.Start) && isUnbounded(window.End):
 		following = "1000000000000000"
-	case isUnbounded(call.text(keyStart)) && call.text(keyEnd) == "CURRENT_ROW_ROWS":
+	case isUnbounded(window.Start) && window.End == "CURRENT_ROW_ROWS":
 		following = "0"
 	default:
 		return nil
 	}
-	rows, err := r.renderer.parseExpression(following)
-	call[keyStart] = "UNBOUNDED_PRECEDING"
-	call[keyEnd] = "EXPR_FOLLOWING_ROWS"
-	call["end_expr"] = map[string]any(rows)
+	rows, err := r.stmt.ParseExpression(following)
+	window.Start, window.End, window.EndOffset = "UNBOUNDED_PRECEDING", "EXPR_FOLLOWING_ROWS", rows
 	return err
 }

@@ -9,18 +9,14 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
+	"github.com/raftmetrics/raftmetrics/adapters/sql/pushdown"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-// Names of the columns that every table has.
-const (
-	columnTime  = "time"
-	columnValue = "value"
-)
-
-// column is a column of a table: one of the above, the value of a tag, or a measure of partials or of aggregate().
+// column is a column of a table: time, value, the value of a tag, or a measure of partials or of aggregate().
 type column struct {
 	name    string
 	kind    mapping.Type
@@ -30,9 +26,20 @@ type column struct {
 	nanIsNull bool
 }
 
+// namesOf returns the columns of a metric as the other packages know them.
+func namesOf(columns []column) (names []tree.Column) {
+	for _, c := range columns {
+		names = append(names, tree.Column{Name: c.name, Tag: c.tag})
+	}
+	return names
+}
+
 // columnsOf returns the columns of a metric whose series have these tags.
 func columnsOf(tagKeys []string) []column {
-	columns := []column{{name: columnTime, kind: mapping.TypeTimestamp}, {name: columnValue, kind: mapping.TypeDouble}}
+	columns := []column{
+		{name: tree.ColumnTime, kind: mapping.TypeTimestamp},
+		{name: tree.ColumnValue, kind: mapping.TypeDouble},
+	}
 	return append(columns, tagColumns(tagKeys, columns)...)
 }
 
@@ -59,15 +66,26 @@ type table struct {
 	kind     string // one of tableKinds, kindPromQL or aggregateFunction
 	zone     string // of the windows of aggregate(), if it has the argument timezone
 	columns  []column
-	rows     int64 // for DuckDB's planner; 0: unknown
-	metric   string
-	selected selection // its samples
-	scanned  bool      // the statement reads them
-	partials *table    // what it reads instead, if anything
-	obstacle string    // why, if it aggregates them
+	rows     int64              // for DuckDB's planner; 0: unknown
+	samples  pushdown.Table     // of a metric
+	scanned  bool               // the statement reads them
+	partials *table             // what it reads instead, if anything
+	merged   *pushdown.Partials // the SELECT that reads these
+	obstacle string             // why, if it aggregates them
 
 	held atomic.Pointer[[]wire.Series] // all rows; set for a metric once a scan finds that it is small
 	read atomic.Int64                  // samples that came from the source
+}
+
+// reads returns what to request of the table's metric.
+func (t *table) reads() []wire.Select { return t.samples.Selected.Reads(t.samples.Metric) }
+
+// heldSeries returns the rows that are in memory.
+func (t *table) heldSeries() []wire.Series {
+	if held := t.held.Load(); held != nil {
+		return *held
+	}
+	return nil
 }
 
 // heldTable returns a table whose rows are all in memory.

@@ -57,12 +57,3 @@ func columnType(kind mapping.Type) clientType {
 func isZoneless(kind mapping.Type) bool {
 	return clientTypes[kind].Type == statement.Timestamp && kind != mapping.TypeTimestampTZ
 }
-
-// parameterCasts are the types to which parameters are cast. The others stay string literals.
-var parameterCasts = map[statement.Type]string{
-	statement.Boolean: "BOOLEAN", statement.Int16: "SMALLINT", statement.Int32: "INTEGER", statement.Int64: "BIGINT",
-	statement.Float32: "FLOAT", statement.Float64: "DOUBLE", statement.Bytes: "BLOB", statement.Date: "DATE",
-	statement.Time: "TIME", statement.LocalTimestamp: "TIMESTAMP", statement.Timestamp: "TIMESTAMPTZ",
-	statement.Interval: "INTERVAL", statement.UUID: "UUID", statement.JSONText: "JSON",
-	statement.Decimal: "DOUBLE", // a DECIMAL needs a scale, which is not known when the statement is described
-}

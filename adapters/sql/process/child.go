@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -68,7 +69,7 @@ func outcomeOf(err error) *wire.Outcome {
 		return &wire.Outcome{}
 	}
 	e := fault.From(err)
-	o := &wire.Outcome{Failed: true, Kind: e.Kind(), Code: e.Code(), Message: e.Message(), Position: duck.PositionOf(e)}
+	o := &wire.Outcome{Failed: true, Kind: e.Kind(), Code: e.Code(), Message: e.Message(), Position: tree.PositionOf(e)}
 	if e.Kind() == fault.Internal {
 		o.Message = err.Error()
 	}

@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftmetrics/raftmetrics/adapters/sql/duck"
+	"github.com/raftmetrics/raftmetrics/adapters/sql/tree"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -214,7 +214,7 @@ func failure(o *wire.Outcome) error {
 	}
 	err := fault.New(o.Kind, o.Code, o.Message)
 	if o.Position > 0 {
-		err = err.WithDetail(duck.DetailPosition, o.Position)
+		err = err.WithDetail(tree.DetailPosition, o.Position)
 	}
 	return err
 }
