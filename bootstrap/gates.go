@@ -1,8 +1,8 @@
 package bootstrap
 
 import (
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/telemetry"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // gates admit the reads of clients. A read passes them in this order, and holds the earlier ones while it waits at a

@@ -5,8 +5,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/domain/query/weight"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // handleAdmitted handles a message once it may be parsed.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/raftmetrics/raftmetrics/ports/admit"
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 )
 
 func TestLongMessagesAreAdmitted(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 

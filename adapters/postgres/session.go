@@ -19,8 +19,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/format/pgsql"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
 

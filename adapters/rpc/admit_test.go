@@ -9,10 +9,10 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/format/grafana"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
@@ -41,7 +42,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 

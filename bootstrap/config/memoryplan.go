@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql/ruleengine"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // Bounds of the default limits.

@@ -129,7 +129,7 @@ func adapterFamily(rel string) string {
 // that change files.
 var sharedAdapters = []string{
 	"adapters/access", "adapters/format", "adapters/promql", "adapters/promconfig", "adapters/storage/duckdb/engine",
-	"adapters/storage/chunk", "adapters/secrets", lockedFS,
+	"adapters/storage/chunk", "adapters/secrets", "adapters/admit", lockedFS,
 }
 
 // plugins has the kinds of service discovery with large dependencies.

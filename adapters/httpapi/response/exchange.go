@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/access"
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/running"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 // HeaderRequestID holds the request id, which also appears in the logs.

@@ -9,13 +9,13 @@ import (
 	"io"
 	"sync/atomic"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raftmetrics/raftmetrics/adapters/admit"
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
-	"github.com/raftmetrics/raftmetrics/ports/admit"
 )
 
 func TestComputedPatternsAreAdmitted(t *testing.T) {
