@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/raftmetrics/raftmetrics/adapters/system"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // nodeMemory implements system.Memory.
@@ -28,9 +29,9 @@ func (m nodeMemory) Reclaim(ctx context.Context) {
 }
 
 // files returns the node's storage, or nil if that is in memory or not open yet.
-func (m nodeMemory) files() (files fileStorage) {
+func (m nodeMemory) files() outbound.DiskStorage {
 	if member := m.node.member.Load(); member != nil {
-		files, _ = member.storage.shards.(fileStorage)
+		return member.storage.files
 	}
-	return files
+	return nil
 }

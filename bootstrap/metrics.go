@@ -50,8 +50,8 @@ func (m *member) registerMetrics() {
 // registerMetrics adds the storage's gauges and counters. Call it once.
 func (s *storage) registerMetrics(t *telemetry.Telemetry) {
 	t.Watch(telemetry.MemtableBytes, func() float64 { return float64(s.shards.MemtableBytes()) })
-	files, ok := s.shards.(fileStorage)
-	if !ok {
+	files := s.files
+	if files == nil {
 		return
 	}
 	t.WatchTotal(telemetry.StorageCompactedSamples, func() float64 {

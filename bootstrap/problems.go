@@ -114,7 +114,7 @@ func (m *member) buildHealth() {
 		SeriesPerShard: c.SeriesPerShard, SeriesPerMetric: c.SeriesPerMetric,
 		Reports: m.owners, Steps: m.node.watchdog, LogTailDiscarded: m.storage.log.TailDiscarded(),
 		AuxiliaryMetrics: []string{payload.ExemplarsMetric, payload.MetadataMetric},
-		Files:            m.storage.files(),
+		Files:            m.storage.files,
 		Self:             m.node.self().ID(),
 	}
 }

@@ -19,17 +19,6 @@ var errUnverified = fault.New(fault.Unavailable, "shard_unreadable",
 	"the stored data that the deletion needs could not be read; try again, or delete fewer metrics at a time").
 	WithRetryAfter(retryAfter)
 
-// Files are the files of this node's replicas.
-type Files interface {
-	// VerifyDeletion reads what applying and flushing d would read of a shard, if this node has it. It returns Corrupt
-	// (shard_corrupt) for a bad block.
-	VerifyDeletion(ctx context.Context, id shard.ID, d outbound.Deletion) error
-	// HasBadBlocks reports, without blocking, whether the file of a shard is known to have bad blocks.
-	HasBadBlocks(id shard.ID) bool
-	// VerifyReplacement returns Corrupt (shard_corrupt) if columns would replace samples in a known bad block.
-	VerifyReplacement(ctx context.Context, id shard.ID, columns outbound.Columns) error
-}
-
 // Damage knows the corrupt replicas of the cluster.
 type Damage interface {
 	// IsCorrupt reports whether a node's replica of a shard is known to be corrupt. It must not block.
@@ -41,7 +30,7 @@ type Damage interface {
 type DeletionGate struct {
 	Self   cluster.NodeID
 	View   outbound.ClusterView
-	Files  Files
+	Files  outbound.BlockVerifier
 	Damage Damage
 }
 

@@ -27,6 +27,8 @@ func (f verifyFunc) VerifyDeletion(context.Context, shard.ID, outbound.Deletion)
 
 func (f verifyFunc) VerifyReplacement(context.Context, shard.ID, outbound.Columns) error { return f() }
 
+func (verifyFunc) BadBlocks() []string { return []string{"a block is bad"} }
+
 func (verifyFunc) HasBadBlocks(shard.ID) bool { return true }
 
 type corruptNodes []string

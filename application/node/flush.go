@@ -12,15 +12,6 @@ type Flusher interface {
 	Flush(ctx context.Context) error
 }
 
-// Erasure is the removal of deleted samples from files, which compaction does.
-type Erasure interface {
-	// RequestErasure has full compactions also copy the heads with deleted samples, until end is called.
-	RequestErasure() (end func())
-	// CheckErased reports, without blocking, whether it is complete. The error says why compaction cannot go on with
-	// it.
-	CheckErased() (isErased bool, obstacle error)
-}
-
 // flushRoundsMax bounds the flushes for one request.
 const flushRoundsMax = 8
 

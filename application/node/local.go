@@ -34,7 +34,7 @@ type Local struct {
 	Registrar    *ingest.Registrar
 	DeletionGate *ingest.DeletionGate // nil if the shards are in memory
 	Maintainer   Flusher
-	Erasure      Erasure // nil if the shards are in memory
+	Erasure      outbound.Eraser // nil if the shards are in memory
 	Machine      *apply.StateMachine
 	Snapshots    Snapshots
 	Timekeeper   *retention.Timekeeper

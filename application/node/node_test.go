@@ -134,6 +134,7 @@ func TestFlushCatchesUpFirst(t *testing.T) {
 
 // erasure needs some flushes, and then has a result.
 type erasure struct {
+	outbound.Eraser
 	flushes  int
 	obstacle error
 	requests int

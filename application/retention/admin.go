@@ -51,7 +51,7 @@ type AdminConfig struct {
 	// Self, View and Files serve the preview of a size limit. Files is nil if samples are stored in memory.
 	Self  cluster.NodeID
 	View  outbound.ClusterView
-	Files Files
+	Files outbound.SpaceMeter
 	// Flusher brings the samples in memory into Files, which the preview measures.
 	Flusher Flusher
 }

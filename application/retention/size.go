@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -27,17 +26,6 @@ const (
 	// A node that could not trim measures again when its data has changed by 1/remeasureDivisor of the limit.
 	remeasureDivisor = 256
 )
-
-// Files are the shard files of this node.
-type Files interface {
-	// Usage returns the size of their data, without blocking.
-	Usage() archive.Usage
-	// Measure frees what compactions have deleted in a shard, and breaks down the rest. future is the first day that
-	// has not begun. It fails if the shard is not open.
-	Measure(ctx context.Context, id shard.ID, p metric.RetentionPolicy, future archive.Day) (archive.Breakdown, error)
-	// Boundary is that of outbound.ShardReader.
-	Boundary(id shard.ID) (archive.Boundary, bool)
-}
 
 // Flusher is compaction.Maintainer.
 type Flusher interface {
@@ -69,7 +57,7 @@ type TrimmerConfig struct {
 	Proposer  Proposer
 	Replicas  outbound.Replication
 	Flusher   Flusher
-	Files     Files // nil if samples are stored in memory
+	Files     outbound.SpaceMeter // nil if samples are stored in memory
 	Timer     outbound.Timer
 	Observer  TrimObserver
 }

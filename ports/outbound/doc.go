@@ -5,6 +5,7 @@
 // Where to look:
 //
 //   - storage.go: Storage, the sum of all interfaces that a storage adapter implements
+//   - diskstorage.go: DiskStorage, what a storage with files implements besides
 //   - snapshot.go: how a shard's content moves to another replica
 //   - replication.go: Raft on this node, and how commands reach any shard
 //   - deleter.go: how a deletion reaches the shards

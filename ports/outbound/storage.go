@@ -21,11 +21,16 @@ import (
 //
 // The path of a sample: Append puts it into memory. Cut freezes what is in memory, together with the state of the log
 // that belongs to it. Flush makes the cut durable. Compact joins flushed runs into larger ones.
+//
+// A storage that has files implements DiskStorage.
 type Storage interface {
 	ShardWriter
 	ShardReader
 	ShardKeeper
 	Snapshots
+
+	// MemtableBytes returns, at once, the memory of the recent samples of all shards.
+	MemtableBytes() int64
 }
 
 // AppliedState is a position in a shard's log, with the state that must be stored atomically with the samples

@@ -1,4 +1,5 @@
-// Package contract is the test suite that every storage adapter must pass. Run runs it against the nodes of a Factory.
+// Package contract is the test suite that every storage adapter must pass. Run runs it against the nodes of a Factory,
+// and RunOnDisk adds the cases of an outbound.DiskStorage.
 //
 // The cases are in cases_*.go, by topic. Most compare the adapter with a simple reference (model.go, reference.go);
 // differential.go does so with random samples and queries. Concurrent cases are in concurrency*.go. A Factory returns a

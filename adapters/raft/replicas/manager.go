@@ -77,7 +77,7 @@ type Config struct {
 	Raft    multiraft.Config
 	Log     Log
 	Storage Storage
-	Eraser  Eraser // nil if Storage has no files
+	Eraser  outbound.Eraser // nil if Storage has no files
 	Machine StateMachine
 	Meta    MetaStore
 	// NewMetaMachine returns a state machine of the meta group that continues from state.

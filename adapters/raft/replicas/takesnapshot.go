@@ -20,13 +20,6 @@ const (
 	erasureMax = 10 * time.Minute
 )
 
-// Eraser removes deleted samples from the files of shards.
-type Eraser interface {
-	// EraseDeleted rewrites the files of a shard that hold samples which users had deleted before its last flush. The
-	// error says why some are left.
-	EraseDeleted(ctx context.Context, id shard.ID) error
-}
-
 var errErasureSlow = fault.Newf(fault.Unavailable, "not_flushed",
 	"deleted samples are still on the disk, because erasing them takes longer than %v", erasureMax)
 

@@ -5,20 +5,12 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/plan"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-// CompactionTotals counts the compaction work on all shards since startup.
-type CompactionTotals struct {
-	Compactions   uint64 // runs written by compaction
-	RowsCompacted uint64 // samples in them
-	RowsExpired   uint64 // samples dropped because of retention
-	Rewrites      uint64 // files rewritten
-	BytesFreed    uint64 // disk space released by rewriting files
-}
-
 // CompactionTotals returns the counts. It does not block.
-func (s *Store) CompactionTotals() CompactionTotals {
-	return CompactionTotals{
+func (s *Store) CompactionTotals() outbound.CompactionTotals {
+	return outbound.CompactionTotals{
 		Compactions: s.totals.compactions.Load(), RowsCompacted: s.totals.rows.Load(),
 		RowsExpired: s.totals.expired.Load(),
 		Rewrites:    s.totals.rewrites.Load(), BytesFreed: s.totals.freed.Load(),

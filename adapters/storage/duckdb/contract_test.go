@@ -95,7 +95,7 @@ func runContract(t *testing.T, name string, options duckdb.Options) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		contract.Run(t, func(tb testing.TB, o contract.Options) contract.Node {
+		contract.RunOnDisk(t, func(tb testing.TB, o contract.Options) contract.Node {
 			tb.Helper()
 			own := options
 			own.SeriesMax, own.MemoryBytesMax = o.SeriesMax, 256<<20
