@@ -16,7 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // headerNext holds the cursor of the next page, if any. It is sent with this capitalization. A page is in memory before
@@ -121,10 +120,10 @@ func (s *Server) columnsOf(ctx context.Context, page *inbound.PageRequest) ([]ra
 	if err != nil {
 		return nil, err
 	}
-	var archived optional.Archive
-	req := inbound.ListRequest{Listing: listing, Requirement: page.Requirement}
-	listed, err := s.ports.Queries.ListSeries(archived.Allow(ctx), req)
-	if archived.Omitted() != nil { // Tags that only other days have would be empty columns.
+	req := inbound.ListRequest{Listing: listing, Requirement: page.Requirement, AllowPartial: true}
+	listed, err := s.ports.Queries.ListSeries(ctx, req)
+	if listed.OmittedDays != nil { // Tags that only other days have would be empty columns.
+		req.AllowPartial = false
 		req.Listing = listing.Needing(of.Range.From(), of.Range.To())
 		listed, err = s.ports.Queries.ListSeries(ctx, req)
 	}

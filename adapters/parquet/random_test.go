@@ -20,6 +20,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
@@ -430,7 +431,8 @@ func (w *world) compareLatest(t *testing.T) {
 	}
 	name, matchers := w.metric(), w.matchers()
 	got := describe(w.ArchiveLatest(t.Context(), w.view, name, matchers))
-	if want := describe(w.shards.Latest(t.Context(), worldShards, name, matchers)); got != want {
+	newest := reads.Latest{Metric: name, Matchers: matchers}
+	if want := describe(w.shards.Latest(t.Context(), worldShards, newest)); got != want {
 		t.Fatalf("latest of %s %v: %s, want %s", name, matchers.List(), got, want)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -39,16 +38,15 @@ func (s *Service) countDropped(ctx context.Context, p part, active *archive.Stat
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer cancel()
 	}
-	var archived optional.Archive
 	for _, name := range p.Metrics() {
-		n, err := s.countSamples(archived.Allow(ctx), metric.Selector{Metric: name, Matchers: p.Matchers}, span)
+		n, err := s.countSamples(ctx, metric.Selector{Metric: name, Matchers: p.Matchers}, span)
 		switch {
-		case isNotFound(err) && archived.Omitted() == nil:
+		case isNotFound(err) && n.omittedDays == nil:
 			continue
-		case err != nil || archived.Omitted() != nil || !counts:
+		case err != nil || n.omittedDays != nil || !counts:
 			return droppedCount{Deleted: outbound.Deleted{Counted: !counts}, mayHaveMetric: true}
 		}
-		result.Samples += n
+		result.Samples += n.samples
 		result.mayHaveMetric = true
 	}
 	return result

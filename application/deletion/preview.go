@@ -11,7 +11,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // countMax bounds how long a preview counts. It then reports what it has counted so far.
@@ -67,8 +66,6 @@ func (s *Service) preview(
 	if err != nil {
 		return err
 	}
-	var archived optional.Archive
-	ctx = archived.Allow(ctx)
 	p.Exact = true
 	for _, name := range names {
 		one := metric.Selector{Metric: name, Matchers: selector.Matchers}
@@ -81,28 +78,36 @@ func (s *Service) preview(
 		if err != nil && !isDamaged && !isNotFound(err) { // The metric may have been deleted meanwhile.
 			return err
 		}
-		p.Metrics = append(p.Metrics, inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: count})
-		p.Exact = p.Exact && !isDamaged && !series.Truncated && archived.Omitted() == nil
+		p.Metrics = append(p.Metrics,
+			inbound.MetricPreview{Name: name, Series: len(series.Items), Samples: count.samples})
+		p.Exact = p.Exact && !isDamaged && !series.Truncated && series.OmittedDays == nil && count.omittedDays == nil
 	}
 	return nil
 }
 
-// countSamples counts the finite samples in span of a selector with a metric.
-func (s *Service) countSamples(ctx context.Context, of metric.Selector, span calendar.TimeRange) (uint64, error) {
+// sampleCount is the number of samples in the days that could be read.
+type sampleCount struct {
+	samples     uint64
+	omittedDays error // also set beside an error
+}
+
+// countSamples counts the finite samples in span of a selector with a metric, if need be without the archive.
+func (s *Service) countSamples(ctx context.Context, of metric.Selector, span calendar.TimeRange) (sampleCount, error) {
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: of.Metric, Matchers: of.Matchers, Range: span})
 	if err != nil {
-		return 0, err
+		return sampleCount{}, err
 	}
 	result, err := s.config.Queries.Aggregate(ctx, inbound.AggregateRequest{
-		Request: aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+		Request:      aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.Count}},
+		AllowPartial: true,
 	})
+	count := sampleCount{omittedDays: result.OmittedDays}
 	if err != nil {
-		return 0, err
+		return count, err
 	}
 	defer result.Release()
-	r := result.Read()
-	if !r.NextGroup() || !r.NextWindow() {
-		return 0, nil
+	if r := result.Read(); r.NextGroup() && r.NextWindow() {
+		count.samples = uint64(r.Values[0].Number)
 	}
-	return uint64(r.Values[0].Number), nil
+	return count, nil
 }

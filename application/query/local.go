@@ -12,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/confirmed"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 var _ outbound.Reader = (*Local)(nil)
@@ -48,9 +47,10 @@ func (l *Local) Read(ctx context.Context, target reads.Target, op reads.Op) (res
 	if err := l.await(ctx, target.Read); err != nil {
 		return nil, err
 	}
-	if _, isLatest := op.(reads.Latest); isLatest {
-		result, err = l.run(workload.WithoutSlot(ctx), target.Read, op)
-		if !errors.Is(err, workload.ErrNeedsSlot) {
+	if latest, ok := op.(reads.Latest); ok {
+		latest.WithoutSlot = true
+		result, err = l.run(ctx, target.Read, latest)
+		if !errors.Is(err, reads.ErrNeedsSlot) {
 			return result, err
 		}
 	}
@@ -74,7 +74,7 @@ func (l *Local) compute(ctx context.Context, shards []shard.ID, op reads.Op) (re
 	case reads.Pushdown:
 		return l.store.Pushdown(ctx, shards, op.Query)
 	case reads.Latest:
-		sample, found, err := l.store.Latest(ctx, shards, op.Metric, op.Matchers)
+		sample, found, err := l.store.Latest(ctx, shards, op)
 		return reads.Newest{Sample: sample, Found: found}, err
 	case reads.List:
 		return l.store.ListSeries(ctx, shards, op.Listing)

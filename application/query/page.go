@@ -23,6 +23,8 @@ const (
 func (s *Service) SamplesPage(
 	ctx context.Context, req inbound.PageRequest,
 ) (page inbound.Page, release func(), err error) {
+	s = s.forRequest(req.AllowPartial)
+	defer func() { page.OmittedDays = s.omissions.Cause() }()
 	order := rawdata.ByMicrosecond
 	from, to := req.Selector.Range.From(), req.Selector.Range.To()
 	if req.AsStored {

@@ -156,7 +156,8 @@ func TestLevelNoneSkipsTheFence(t *testing.T) {
 	if _, err := r.aggregate(t.Context(), none); err != nil {
 		t.Errorf("Aggregate: %v", err)
 	}
-	r.store.EXPECT().Latest(gomock.Any(), r.shards, cpu(t), metric.Matchers{}).Return(metric.Sample{}, true, nil)
+	brief := reads.Latest{Metric: cpu(t), WithoutSlot: true}
+	r.store.EXPECT().Latest(gomock.Any(), r.shards, brief).Return(metric.Sample{}, true, nil)
 	if _, err := r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t), Requirement: none}); err != nil {
 		t.Errorf("Latest: %v", err)
 	}
@@ -226,7 +227,10 @@ func TestLatestReturnsTheSample(t *testing.T) {
 	}
 	gomock.InOrder(
 		r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Call,
-		r.store.EXPECT().Latest(gomock.Any(), r.shards, cpu(t), matchers).Return(want, true, nil).Call,
+		r.store.EXPECT().
+			Latest(gomock.Any(), r.shards, reads.Latest{Metric: cpu(t), Matchers: matchers, WithoutSlot: true}).
+			Return(want, true, nil).
+			Call,
 	)
 	got, err := r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t), Matchers: matchers})
 	if err != nil || got != want {
@@ -365,7 +369,8 @@ func TestNotFound(t *testing.T) {
 	}
 	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(3)
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{}, nil)
-	r.store.EXPECT().Latest(gomock.Any(), r.shards, cpu(t), gomock.Any()).Return(metric.Sample{}, false, nil).Times(2)
+	ofCPU := gomock.Cond(func(q reads.Latest) bool { return q.Metric == cpu(t) })
+	r.store.EXPECT().Latest(gomock.Any(), r.shards, ofCPU).Return(metric.Sample{}, false, nil).Times(2)
 	_, err = r.aggregate(t.Context(), linearizable)
 	wantFault(t, err, fault.NotFound, "metric_not_found")
 	_, err = r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t)})

@@ -14,6 +14,7 @@ import (
 
 // Scan implements inbound.Queries.
 func (s *Service) Scan(req inbound.ScanRequest) inbound.Cursor {
+	s = s.forRequest(req.AllowPartial)
 	c := s.newCursor(req.Selector, req.Requirement, rawdata.AnyOrder)
 	return &scan{service: s, request: req, cursor: c, size: cursor.Small}
 }
@@ -41,8 +42,11 @@ func (s *scan) Next(ctx context.Context, use func(*rawdata.Series) error) (more 
 	return s.cursor.More(), err
 }
 
+// OmittedDays implements inbound.Cursor.
+func (s *scan) OmittedDays() error { return s.service.omissions.Cause() }
+
 func (s *Service) newCursor(of rawdata.Selector, need consistency.Requirement, order rawdata.Order) *cursor.Cursor {
-	return cursor.New(limited{s}, reads.InShards(consistency.Read{Requirement: need}), of, order)
+	return cursor.New(limited{s}, s.target(consistency.Read{Requirement: need}), of, order)
 }
 
 // limited reads within the limits of a service, from the shards that each read needs.

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/query"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -35,10 +36,10 @@ func TestRulesDoNotQueueBehindClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
-		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-			func(ctx context.Context, _ []shard.ID, _ metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
-				if err := workload.RequireSlot(ctx); err != nil {
-					return metric.Sample{}, false, err
+		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
+			func(ctx context.Context, _ []shard.ID, q reads.Latest) (metric.Sample, bool, error) {
+				if q.WithoutSlot {
+					return metric.Sample{}, false, reads.ErrNeedsSlot
 				}
 				if workload.Of(ctx) == workload.Clients {
 					<-t.Context().Done()
@@ -73,15 +74,18 @@ func TestOnlyALongSearchForTheLatestValueWaitsForASlot(t *testing.T) {
 
 		request := inbound.LatestRequest{Metric: cpu(t)}
 		r.store.EXPECT().
-			Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).
+			Latest(gomock.Any(), gomock.Any(), gomock.Any()).
 			Return(metric.Sample{}, true, nil)
 		if _, err := r.Latest(t.Context(), request); err != nil {
 			t.Errorf("a brief search: %v", err)
 		}
 
-		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
-			func(ctx context.Context, _ []shard.ID, _ metric.Metric, _ metric.Matchers) (metric.Sample, bool, error) {
-				return metric.Sample{}, true, workload.RequireSlot(ctx)
+		r.store.EXPECT().Latest(gomock.Any(), gomock.Any(), gomock.Any()).Times(2).DoAndReturn(
+			func(_ context.Context, _ []shard.ID, q reads.Latest) (metric.Sample, bool, error) {
+				if q.WithoutSlot {
+					return metric.Sample{}, false, reads.ErrNeedsSlot
+				}
+				return metric.Sample{}, true, nil
 			})
 		done := make(chan error, 1)
 		go func() {

@@ -47,6 +47,8 @@ type Result struct {
 	HasPassed   bool  // one of those passes the conditions; only with Share can that differ from !IsEmpty
 	// Warnings say what may make the result differ from what was meant.
 	Warnings []string
+	// OmittedDays says why archived days are missing, which only a request that allows it can cause.
+	OmittedDays error
 	// HeldShare is the share of the Duration of all groups that lies after series' last samples. It is nil unless an
 	// aggregation is time-weighted.
 	HeldShare *float64

@@ -20,7 +20,8 @@ type LatestRequest struct {
 // AggregateRequest is a query for aggregations over a metric's samples.
 type AggregateRequest struct {
 	aggregate.Request
-	Requirement consistency.Requirement
+	Requirement  consistency.Requirement
+	AllowPartial bool // see Queries
 }
 
 // SamplesRequest is a query for raw samples.
@@ -41,7 +42,8 @@ type PageRequest struct {
 	Requirement consistency.Requirement
 	// AsStored asks for all stored values instead, of whole milliseconds, to which the range is widened. Limit is then
 	// approximate, and Skip is ignored. The Page has its series in any order.
-	AsStored bool
+	AsStored     bool
+	AllowPartial bool // see Queries
 }
 
 // Page holds the finite raw samples of a time span, with their event IDs. It is complete except at the span's first and
@@ -49,7 +51,8 @@ type PageRequest struct {
 type Page struct {
 	Series []rawdata.Series // ascending by key
 	// Omitted is what the span has besides finite samples. It may include some of the next page.
-	Omitted rawdata.Marked
+	Omitted     rawdata.Marked
+	OmittedDays error // see Queries
 	// If More is set, the next page begins at the time Next. There it skips the series up to the key After, which is
 	// set only where one time exceeds the memory of a page, and then Skip samples.
 	More  bool
@@ -63,8 +66,9 @@ type ScanRequest struct {
 	Selector    rawdata.Selector // with a Range
 	Requirement consistency.Requirement
 	// Memory, unless nil, accounts for the pages, which then stay charged. See Queries.Reserve.
-	Memory      aggregate.MemoryBudget
-	PageSamples int // unless 0, about the size of all pages
+	Memory       aggregate.MemoryBudget
+	PageSamples  int  // unless 0, about the size of all pages
+	AllowPartial bool // see Queries
 }
 
 // Cursor reads stored values in pages that are bounded in series and in bytes, of which the first is small. It need not
@@ -74,6 +78,8 @@ type Cursor interface {
 	// have each value once that was acknowledged before the first call: those of a series in the order of time, and
 	// divided only between milliseconds. It returns the first error of use, and those of Queries.Samples.
 	Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error)
+	// OmittedDays is that of the pages so far, see Queries.
+	OmittedDays() error
 }
 
 // Drain passes all pages of a cursor to use.
@@ -98,13 +104,15 @@ type ListRequest struct {
 	Listing     metric.Listing
 	Requirement consistency.Requirement
 	// Memory, unless nil, accounts for the items. See Queries.Reserve.
-	Memory aggregate.MemoryBudget
+	Memory       aggregate.MemoryBudget
+	AllowPartial bool // see Queries
 }
 
 // Listed is the result of a ListRequest.
 type Listed struct {
-	Items     []string // ascending bytewise, without duplicates; series as canonical keys
-	Truncated bool     // there are more items than the listing's limit
+	Items       []string // ascending bytewise, without duplicates; series as canonical keys
+	Truncated   bool     // there are more items than the listing's limit
+	OmittedDays error    // see Queries
 }
 
 // Ranked returns the items of a ranking.
@@ -117,13 +125,17 @@ func (l Listed) Ranked() []metric.Ranked {
 }
 
 // Queries serves clients' queries from all nodes of the cluster.
+//
+// A result is complete, unless its request has AllowPartial, which is for work on local days that must go on without
+// the archive's store. Such a read omits the archived days that it cannot read, and does not wait for a store that
+// stalls. OmittedDays in its result then says why. It is also set beside an error, which the omission may have caused.
 type Queries interface {
 	// Latest returns the selected finite sample with the newest timestamp. If several have it, the last one in the log
 	// wins within a series, and the greater series key wins across series. It returns NotFound (metric_not_found) if no
 	// selected series has a sample.
 	Latest(ctx context.Context, req LatestRequest) (metric.Sample, error)
-	// Aggregate returns a complete result or an error, never a partial result. It returns NotFound (metric_not_found)
-	// if the metric has no series at all. The caller must call the result's Release after reading it.
+	// Aggregate returns a complete result or an error. It returns NotFound (metric_not_found) if the metric has no
+	// series at all. The caller must call the result's Release after reading it.
 	Aggregate(ctx context.Context, req AggregateRequest) (aggregate.Result, error)
 	// Samples returns a complete result or an error, see outbound.ShardReader. The caller must call release once it is
 	// done with the result.

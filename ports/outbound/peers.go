@@ -101,9 +101,9 @@ type Node interface {
 // Reader serves reads of all kinds. A Node reads its own replicas or any archived days; the readers of a gateway take
 // shards of the whole cluster.
 type Reader interface {
-	// Read returns the result of op for the whole target, as ShardReader or ArchiveReader define it, and never a part
-	// of that. It returns Unavailable (no_leader, no_replica), with the detail shards, if some cannot be read, and
-	// Timeout (stale) if some cannot be read fresh enough. See also consistency.Read.CompleteFrom.
+	// Read returns the result of op for the whole target, as ShardReader or ArchiveReader define it, and a part of
+	// that only with target.Omit. It returns Unavailable (no_leader, no_replica), with the detail shards, if some
+	// cannot be read, and Timeout (stale) if some cannot be read fresh enough. See also consistency.Read.CompleteFrom.
 	Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -265,12 +266,10 @@ type ShardReader interface {
 	// Pushdown returns what rangefunc.Compute does with the samples of q, with the errors of both. It may need less
 	// memory.
 	Pushdown(ctx context.Context, shards []shard.ID, q rangefunc.Query) (rangefunc.Result, error)
-	// Latest returns the newest finite sample of the metric's selected series in shards, and whether there is one. Ties
-	// are decided as in inbound.Queries. Before it searches many series or reads a file, it returns the error of
-	// workload.RequireSlot, if any.
-	Latest(
-		ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
-	) (metric.Sample, bool, error)
+	// Latest returns the newest finite sample of the selected series in shards, and whether there is one. Ties are
+	// decided as in inbound.Queries. With q.WithoutSlot it returns reads.ErrNeedsSlot instead of searching many series
+	// or reading a file.
+	Latest(ctx context.Context, shards []shard.ID, q reads.Latest) (metric.Sample, bool, error)
 	// ListSeries returns the items in shards that l selects, ascending bytewise and without duplicates. If there are
 	// more than l.Limit, it returns the first l.Limit+1. Series without samples do not count.
 	ListSeries(ctx context.Context, shards []shard.ID, l metric.Listing) ([]string, error)

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"sync"
 )
 
@@ -66,22 +65,4 @@ func (s *slot) resume(ctx context.Context) (held bool) {
 		}
 	}
 	return s.mu.held
-}
-
-// ErrNeedsSlot means that a read without a slot has turned out to be long. It is then repeated in a slot.
-var ErrNeedsSlot = errors.New("the read needs a slot")
-
-type withoutSlotKey struct{}
-
-// WithoutSlot returns the context for a read that has not waited for a slot, because it is usually brief.
-func WithoutSlot(ctx context.Context) context.Context {
-	return context.WithValue(ctx, withoutSlotKey{}, true)
-}
-
-// RequireSlot precedes the long work of such a read. It returns ErrNeedsSlot if ctx is from WithoutSlot.
-func RequireSlot(ctx context.Context) error {
-	if ctx.Value(withoutSlotKey{}) != nil {
-		return ErrNeedsSlot
-	}
-	return nil
 }

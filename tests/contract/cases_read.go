@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -527,8 +528,8 @@ func testCancel(t env) {
 		s.query(aggregate.QuerySpec{Metric: cpu.Name()})); !errors.Is(err, context.Canceled) {
 		t.Errorf("Partials with an ended context: %v, want context.Canceled", err)
 	}
-	if _, _, err := s.store.Latest(ctx, []shard.ID{0}, cpu.Name(),
-		metric.Matchers{}); !errors.Is(err, context.Canceled) {
+	newest := reads.Latest{Metric: cpu.Name()}
+	if _, _, err := s.store.Latest(ctx, []shard.ID{0}, newest); !errors.Is(err, context.Canceled) {
 		t.Errorf("Latest with an ended context: %v, want context.Canceled", err)
 	}
 	s.check(aggregate.QuerySpec{Metric: cpu.Name()}, []sample{{cpu, 1, 1}, {cpu, 2, 2}}, 0)

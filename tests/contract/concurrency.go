@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -121,7 +122,7 @@ func (l *load) read(ctx context.Context) error {
 			return fmt.Errorf("a query saw %d samples that sum to %v, want whole batches of %d between %d and %d",
 				count, sum, loadBatchSamples, low, high)
 		}
-		_, ok, err := l.store.Latest(ctx, []shard.ID{0}, q.Metric(), metric.Matchers{})
+		_, ok, err := l.store.Latest(ctx, []shard.ID{0}, reads.Latest{Metric: q.Metric()})
 		if err != nil || (low > 0 && !ok) {
 			return fmt.Errorf("latest: found %v after %d samples: %w", ok, low, err)
 		}

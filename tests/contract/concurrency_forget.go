@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -115,7 +116,7 @@ func (l *forgetLoad) read(ctx context.Context, done <-chan struct{}) error {
 			}
 			last = p.Min()
 		}
-		newest, ok, err := l.store.Latest(ctx, []shard.ID{0}, l.query.Metric(), metric.Matchers{})
+		newest, ok, err := l.store.Latest(ctx, []shard.ID{0}, reads.Latest{Metric: l.query.Metric()})
 		if err != nil {
 			return fmt.Errorf("latest: %w", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -262,7 +263,7 @@ func (s *subject) check(spec aggregate.QuerySpec, samples []sample, shards ...sh
 // checkLatest compares the newest sample of a metric with the reference over samples.
 func (s *subject) checkLatest(name metric.Metric, matchers metric.Matchers, samples []sample, shards ...shard.ID) {
 	s.Helper()
-	got, ok, err := s.store.Latest(s.ctx, shards, name, matchers)
+	got, ok, err := s.store.Latest(s.ctx, shards, reads.Latest{Metric: name, Matchers: matchers})
 	if err != nil {
 		s.Fatalf("Latest: %v", err)
 	}

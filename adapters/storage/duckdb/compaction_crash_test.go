@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
@@ -106,8 +107,8 @@ func TestKilledCompacting(t *testing.T) {
 		if err != nil || count != i*compactedPerFlush || sum != float64(i*(i+1)/2*compactedPerFlush) {
 			t.Fatalf("at %d: count=%d sum=%v, %v", i, count, sum, err)
 		}
-		if _, found, err := s.Latest(t.Context(), []shard.ID{0}, named(t, "brief").Metric(),
-			metric.Matchers{}); err != nil || found != (i > 0) {
+		newest := reads.Latest{Metric: named(t, "brief").Metric()}
+		if _, found, err := s.Latest(t.Context(), []shard.ID{0}, newest); err != nil || found != (i > 0) {
 			t.Fatalf("at %d: latest of what is deleted again and again: %v, %v", i, found, err)
 		}
 		checkRollups(t, s, 0)

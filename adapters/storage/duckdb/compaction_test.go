@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/engine"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -264,7 +265,7 @@ func TestLoweredCutoffAfterExpiry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, ok, err := s.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); ok || err != nil {
+	if got, ok, err := s.Latest(t.Context(), []shard.ID{0}, reads.Latest{Metric: name}); ok || err != nil {
 		t.Errorf("the newest sample is %v, %v, want none", got, err)
 	}
 	retain(2*day, 1)
@@ -324,7 +325,7 @@ func TestRetentionDropsWindows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, found, err := s.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); found || err != nil {
+	if _, found, err := s.Latest(t.Context(), []shard.ID{0}, reads.Latest{Metric: name}); found || err != nil {
 		t.Errorf("what was dropped came back: %v", err)
 	}
 }

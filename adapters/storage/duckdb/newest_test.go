@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -113,7 +114,8 @@ func latest(t *testing.T, s *duckdb.Store, host int) float64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sample, ok, err := s.Latest(t.Context(), []shard.ID{0}, everything(t).Metric(), matchers)
+	newest := reads.Latest{Metric: everything(t).Metric(), Matchers: matchers}
+	sample, ok, err := s.Latest(t.Context(), []shard.ID{0}, newest)
 	if err != nil || !ok {
 		t.Fatalf("Latest of host %d: %v, %v", host, ok, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/tests/support/aggregatetest"
 	"github.com/raftmetrics/raftmetrics/tests/support/cputime"
@@ -104,7 +105,8 @@ func queries(b *testing.B) []request {
 	return []request{
 		{"Q1 latest of one series", func(b *testing.B, s *duckdb.Store) uint64 {
 			b.Helper()
-			if _, ok, err := s.Latest(context.Background(), benchShardIDs(), benchName(b, 3), one); err != nil || !ok {
+			newest := reads.Latest{Metric: benchName(b, 3), Matchers: one}
+			if _, ok, err := s.Latest(context.Background(), benchShardIDs(), newest); err != nil || !ok {
 				b.Fatal(ok, err)
 			}
 			return 1

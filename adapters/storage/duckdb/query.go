@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -170,10 +171,11 @@ func (s *Store) Reclaim(ctx context.Context) {
 }
 
 // Latest implements outbound.ShardReader. The newest samples are in memory, except of series that have ended.
-func (s *Store) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
+func (s *Store) Latest(
+	ctx context.Context, shards []shard.ID, q reads.Latest,
 ) (sample metric.Sample, found bool, err error) {
 	err = retryReplaced(func() (err error) {
-		sample, found, err = memtable.LatestOf(ctx, shards, s.usableTable, s, name, matchers)
+		sample, found, err = memtable.LatestOf(ctx, shards, s.usableTable, s, q)
 		return err
 	})
 	return sample, found, err

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -147,7 +148,7 @@ func (w *sealingWorld) contentOf(s outbound.Storage) (content []string) {
 	for _, text := range []string{"m0", "m1"} {
 		name, err := metric.New(text)
 		must(w.T, err)
-		latest, found, err := s.Latest(w.Context(), []shard.ID{0}, name, metric.Matchers{})
+		latest, found, err := s.Latest(w.Context(), []shard.ID{0}, reads.Latest{Metric: name})
 		must(w.T, err)
 		if found {
 			content = append(content, fmt.Sprint(latest.Series().Key(), latest.Timestamp(), latest.Value()))

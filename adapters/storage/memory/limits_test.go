@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -102,7 +103,7 @@ func TestClosedShard(t *testing.T) {
 	}
 	_, flush := s.Flush(ctx, 1)
 	_, partials := s.Partials(ctx, []shard.ID{0, 1}, q)
-	_, _, latest := s.Latest(ctx, []shard.ID{1}, name, metric.Matchers{})
+	_, _, latest := s.Latest(ctx, []shard.ID{1}, reads.Latest{Metric: name})
 	_, pin := s.PinContent(1)
 	for what, err := range map[string]error{
 		"Append": s.Append(ctx, 1, outbound.Columns{}), "Flush": flush, "Partials": partials, "Latest": latest,

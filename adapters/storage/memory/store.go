@@ -22,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -386,10 +387,8 @@ func (*Store) PlanPage(context.Context, []shard.ID, rawdata.PageQuery) (rawdata.
 }
 
 // Latest implements outbound.ShardReader.
-func (s *Store) Latest(
-	ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers,
-) (metric.Sample, bool, error) {
-	return memtable.LatestOf(ctx, shards, s.table, s, name, matchers)
+func (s *Store) Latest(ctx context.Context, shards []shard.ID, q reads.Latest) (metric.Sample, bool, error) {
+	return memtable.LatestOf(ctx, shards, s.table, s, q)
 }
 
 // ListSeries implements outbound.ShardReader.

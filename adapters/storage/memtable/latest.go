@@ -10,9 +10,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // tied is one of the samples with the newest time.
@@ -34,11 +34,9 @@ const beforeAll = metric.TimestampMin - 1
 
 // newest returns the newest finite sample among the newest ones of the metric's selected series. Freeze and Drop do not
 // change it.
-func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.Matchers) (newestFound, error) {
-	if !t.hasFewCandidates(name, matchers) {
-		if err := workload.RequireSlot(ctx); err != nil {
-			return newestFound{}, err
-		}
+func (t *Table) newest(ctx context.Context, q reads.Latest) (newestFound, error) {
+	if q.WithoutSlot && !t.hasFewCandidates(q.Metric, q.Matchers) {
+		return newestFound{}, reads.ErrNeedsSlot
 	}
 	var read *evictedState // from which evicted was found
 	var evicted newestFound
@@ -46,7 +44,7 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 		var s selection
 		var state *evictedState
 		var candidates newestTies
-		err := t.selectSeries(ctx, name, matchers, func(selected selection) {
+		err := t.selectSeries(ctx, q.Metric, q.Matchers, func(selected selection) {
 			s = selected
 			state = t.evictedStateOfLocked(&s)
 			candidates.at, candidates.ties, candidates.ended = t.newestLocked(s.ids)
@@ -62,11 +60,11 @@ func (t *Table) newest(ctx context.Context, name metric.Metric, matchers metric.
 			n.add(evicted)
 			return n, nil
 		}
-		if err := workload.RequireSlot(ctx); err != nil {
-			return newestFound{}, err
+		if q.WithoutSlot {
+			return newestFound{}, reads.ErrNeedsSlot
 		}
 		read = state
-		if evicted, err = t.newestEvicted(ctx, state, matchers, n.least()); err != nil {
+		if evicted, err = t.newestEvicted(ctx, state, q.Matchers, n.least()); err != nil {
 			return newestFound{}, err
 		}
 	}
@@ -184,7 +182,7 @@ func (t *Table) newestLocked(ids []catalog.SeriesID) (at int64, ties []tied, end
 // LatestOf implements outbound.ShardReader for adapters. open returns a shard's table, or an error if it cannot be
 // read. samples reads what tables do not have in memory.
 func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Table, error), samples outbound.ShardReader,
-	name metric.Metric, matchers metric.Matchers,
+	q reads.Latest,
 ) (metric.Sample, bool, error) {
 	all := newestFound{ended: beforeAll}
 	for _, id := range shards {
@@ -195,7 +193,7 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 		if err != nil {
 			return metric.Sample{}, false, err
 		}
-		n, err := table.newest(ctx, name, matchers)
+		n, err := table.newest(ctx, q)
 		if err != nil {
 			return metric.Sample{}, false, fmt.Errorf("read shard %d: %w", id, err)
 		}
@@ -204,10 +202,10 @@ func LatestOf(ctx context.Context, shards []shard.ID, open func(shard.ID) (*Tabl
 	if all.ended == beforeAll || all.found && all.sample.Timestamp() > all.ended {
 		return all.sample, all.found, nil
 	}
-	if err := workload.RequireSlot(ctx); err != nil {
-		return metric.Sample{}, false, err
+	if q.WithoutSlot {
+		return metric.Sample{}, false, reads.ErrNeedsSlot
 	}
-	return all.searchBack(ctx, shards, samples, aggregate.QuerySpec{Metric: name, Matchers: matchers})
+	return all.searchBack(ctx, shards, samples, aggregate.QuerySpec{Metric: q.Metric, Matchers: q.Matchers})
 }
 
 // endedSpan is how long before the end of a series its last finite sample usually lies.

@@ -12,9 +12,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
-	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
 // watched is a context that calls a function at every check. Matching checks it before each value.
@@ -102,8 +102,8 @@ func TestOnlyALongSearchForTheLatestValueNeedsASlot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx := workload.WithoutSlot(t.Context())
-		_, found, err := memtable.LatestOf(ctx, []shard.ID{0}, open, nil, mustName(t, name), matchers)
+		q := reads.Latest{Metric: mustName(t, name), Matchers: matchers, WithoutSlot: true}
+		_, found, err := memtable.LatestOf(t.Context(), []shard.ID{0}, open, nil, q)
 		if !errors.Is(err, want) || found != (want == nil) {
 			t.Errorf("%s%v: found=%v, %v, want %v", name, list, found, err, want)
 		}
@@ -113,8 +113,8 @@ func TestOnlyALongSearchForTheLatestValueNeedsASlot(t *testing.T) {
 	pattern := metric.Matcher{Key: "host", Op: metric.MatchPattern, Values: []string{"7.*"}}
 	f("few", nil)
 	f("few", nil, pattern)
-	f("stale", workload.ErrNeedsSlot)
-	f("many", workload.ErrNeedsSlot, host) // There is no index yet.
+	f("stale", reads.ErrNeedsSlot)
+	f("many", reads.ErrNeedsSlot, host) // There is no index yet.
 
 	matchers, err := metric.NewSelection([]metric.Matcher{host})
 	if err != nil {
@@ -124,9 +124,9 @@ func TestOnlyALongSearchForTheLatestValueNeedsASlot(t *testing.T) {
 	table.BuildIndexes(t.Context())
 	f("many", nil, host)
 	f("many", nil, host, job)
-	f("many", workload.ErrNeedsSlot)
-	f("many", workload.ErrNeedsSlot, job)
-	f("many", workload.ErrNeedsSlot, pattern)
+	f("many", reads.ErrNeedsSlot)
+	f("many", reads.ErrNeedsSlot, job)
+	f("many", reads.ErrNeedsSlot, pattern)
 }
 
 // TestValuesFromTheIndex lists the values of a tag before and after its index is built, and with newer series.

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -221,5 +222,5 @@ func latestOf(
 ) (metric.Sample, bool, error) {
 	tb.Helper()
 	open := func(shard.ID) (*memtable.Table, error) { return table, nil }
-	return memtable.LatestOf(tb.Context(), []shard.ID{0}, open, nil, name, matchers)
+	return memtable.LatestOf(tb.Context(), []shard.ID{0}, open, nil, reads.Latest{Metric: name, Matchers: matchers})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/backup/recovery"
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -73,7 +74,7 @@ func TestAWriteOfUnknownSeriesIsSkipped(t *testing.T) {
 	store := memory.New(memory.Options{Disk: to.disk})
 	_, errOpen := store.Open(t.Context(), 0)
 	name, errName := metric.New("cpu")
-	s, _, err := store.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{})
+	s, _, err := store.Latest(t.Context(), []shard.ID{0}, reads.Latest{Metric: name})
 	if err = errors.Join(errOpen, errName, err); err != nil || s.Value() != 3 {
 		t.Errorf("Latest=%v, %v, want the sample after the skipped write", s, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -214,7 +215,7 @@ func TestTheLongestLogIsReplayed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, found, err := again.Latest(t.Context(), []shard.ID{0}, name, metric.Matchers{}); err != nil || !found ||
+	if s, found, err := again.Latest(t.Context(), []shard.ID{0}, reads.Latest{Metric: name}); err != nil || !found ||
 		s.Value() != 3 {
 		t.Errorf("Latest=%v, %v, %v, want the last sample", s, found, err)
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
@@ -200,8 +199,12 @@ var errStore = fault.New(fault.Unavailable, outbound.CodeObjectStore, "the store
 type withoutStore struct{ reader }
 
 func (w withoutStore) ListSeries(ctx context.Context, req inbound.ListRequest) (inbound.Listed, error) {
-	optional.Of(ctx).Omit(errStore)
-	return w.reader.ListSeries(ctx, req)
+	if !req.AllowPartial {
+		return inbound.Listed{}, errStore
+	}
+	listed, err := w.reader.ListSeries(ctx, req)
+	listed.OmittedDays = errStore
+	return listed, err
 }
 
 func TestStatementWithoutTheStore(t *testing.T) {

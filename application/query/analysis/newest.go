@@ -82,7 +82,7 @@ func (s *newestSearch) listGroups(ctx context.Context) error {
 	}
 	spec := metric.ListingSpec{Kind: metric.ListSeries, Metric: s.Metric, Matchers: s.Matchers, Limit: listedSeriesMax}
 	spec.Since = max(0, s.Range.From())
-	listed, err := s.tables.listFor(ctx, spec, s.Range)
+	listed, err := s.tables.listFor(ctx, spec, s.Range, inbound.ListRequest{})
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -32,12 +31,12 @@ type tables struct {
 	need        consistency.Requirement
 	samplesRead int64
 	warn        func(warnings []string) // may be nil
-	schema      optional.Archive        // of tables and columns, which are listed for all time
+	schema      outbound.Omissions      // of tables and columns, which are listed for all time
 }
 
 // Warn implements outbound.TableSource.
 func (t *tables) Warn(warnings []string) {
-	if cause := t.schema.Omitted(); cause != nil {
+	if cause := t.schema.Cause(); cause != nil {
 		warnings = append(slices.Clip(warnings), partialSchema+fault.From(cause).Message())
 	}
 	if t.warn != nil && len(warnings) > 0 {
@@ -49,7 +48,7 @@ const partialSchema = "metrics and tags that only archived days have may be miss
 
 // explain returns the error of a statement. One that seems wrong may name what only omitted days have.
 func (t *tables) explain(err error) error {
-	cause := fault.From(t.schema.Omitted())
+	cause := fault.From(t.schema.Cause())
 	if kind := fault.KindOf(err); cause == nil || (kind != fault.Invalid && kind != fault.NotFound) {
 		return err
 	}
@@ -90,20 +89,26 @@ func (t *tables) HasTagValue(ctx context.Context, name metric.Metric, key string
 	return len(found.Items) > 0, err
 }
 
+// list lists tables or columns for all time, if need be without the archive.
 func (t *tables) list(ctx context.Context, spec metric.ListingSpec) (inbound.Listed, error) {
-	return t.listFor(t.schema.Allow(ctx), spec, calendar.AllTime())
+	listed, err := t.listFor(ctx, spec, calendar.AllTime(), inbound.ListRequest{AllowPartial: true})
+	t.schema.Add(listed.OmittedDays)
+	return listed, err
 }
 
-// listFor is list for a caller that reads only the samples in a range.
-func (t *tables) listFor(ctx context.Context, spec metric.ListingSpec, r calendar.TimeRange) (inbound.Listed, error) {
+// listFor completes req for a caller that reads only the samples in a range, and lists.
+func (t *tables) listFor(
+	ctx context.Context, spec metric.ListingSpec, r calendar.TimeRange, req inbound.ListRequest,
+) (inbound.Listed, error) {
 	listing, err := metric.NewListing(spec)
 	if err != nil {
 		return inbound.Listed{}, err
 	}
-	listing = listing.Needing(r.From(), r.To())
+	req.Listing = listing.Needing(r.From(), r.To())
+	req.Requirement = t.need
 	ctx, release := context.WithCancel(ctx) // a statement may need many listings, which must not all stay reserved
 	defer release()
-	return t.reader.ListSeries(ctx, inbound.ListRequest{Listing: listing, Requirement: t.need})
+	return t.reader.ListSeries(ctx, req)
 }
 
 // Count implements outbound.TableSource.

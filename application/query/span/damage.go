@@ -7,7 +7,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -28,11 +27,11 @@ func (a *attempt) markDamage(ctx context.Context, view archive.View, failure err
 }
 
 // withoutDamaged omits the marked days, each of which would cost an optional read the other days of its piece.
-func withoutDamaged(versions []archive.Version, s archive.State, omissions *optional.Archive) []archive.Version {
+func withoutDamaged(versions []archive.Version, s archive.State, omit func(error)) []archive.Version {
 	return slices.DeleteFunc(slices.Clone(versions), func(v archive.Version) bool {
 		_, damaged := slices.BinarySearch(s.Damaged, v.Day)
 		if damaged {
-			omissions.Omit(fault.Newf(fault.Unavailable, "archive_object_damaged",
+			omit(fault.Newf(fault.Unavailable, "archive_object_damaged",
 				"objects of the archived day %s are missing or damaged; see raftmetrics archive verify", v.Day))
 		}
 		return damaged

@@ -1,7 +1,6 @@
 package span_test
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
 )
@@ -32,12 +30,14 @@ func TestQueriesMarkDamagedDays(t *testing.T) {
 	if !slices.Equal(w.damaged, []archive.Day{firstDay + 3}) {
 		t.Fatalf("marked %v, want the day of the missing object once", w.damaged)
 	}
-	var archived optional.Archive
+	var omissions outbound.Omissions
+	partial := linearizable
+	partial.Omit = omissions.Add
 	got := must(
-		outbound.Read(archived.Allow(t.Context()), w.querier(), linearizable, reads.Samples{Query: samplesSince(0)}),
+		outbound.Read(t.Context(), w.querier(), partial, reads.Samples{Query: samplesSince(0)}),
 	)
-	if got.Len() != days-1 || archived.Omitted() == nil {
-		t.Errorf("an optional read has %d samples and omits %v, want all other days", got.Len(), archived.Omitted())
+	if omitted := omissions.Cause(); got.Len() != days-1 || omitted == nil {
+		t.Errorf("an optional read has %d samples and omits %v, want all other days", got.Len(), omitted)
 	}
 }
 
@@ -52,20 +52,22 @@ func TestOptionalReadsDoWithoutTheStore(t *testing.T) {
 		Read(gomock.Any(), gomock.Any(), gomock.AssignableToTypeOf(reads.List{})).
 		Return(nil, errStore).
 		Times(2)
-	list := func(ctx context.Context) ([]string, error) {
+	list := func(target reads.Target) ([]string, error) {
 		return outbound.Read(
-			ctx,
+			t.Context(),
 			span.New(span.Config{Shards: localOf(w.shard), Peers: peers, View: w, Leader: w}),
-			linearizable,
+			target,
 			reads.List{Listing: must(metric.NewListing(metric.ListingSpec{Kind: metric.ListMetrics}))},
 		)
 	}
-	if _, err := list(t.Context()); !errors.Is(err, errStore) {
+	if _, err := list(linearizable); !errors.Is(err, errStore) {
 		t.Errorf("%v, want %v", err, errStore)
 	}
-	var archived optional.Archive
-	got, err := list(archived.Allow(t.Context()))
-	if err != nil || !slices.Equal(got, []string{"m"}) || !errors.Is(archived.Omitted(), errStore) {
-		t.Errorf("%q, %v, omitted %v; want the shards' metric and the cause", got, err, archived.Omitted())
+	var omissions outbound.Omissions
+	partial := linearizable
+	partial.Omit = omissions.Add
+	got, err := list(partial)
+	if err != nil || !slices.Equal(got, []string{"m"}) || !errors.Is(omissions.Cause(), errStore) {
+		t.Errorf("%q, %v, omitted %v; want the shards' metric and the cause", got, err, omissions.Cause())
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/ports/confirmed"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
@@ -75,11 +74,14 @@ type attempt struct {
 	read     consistency.Read
 	boundary archive.Boundary
 	fenced   bool
+	omit     func(cause error) // nil if the read needs all days
 }
 
 // Read implements outbound.Reader for shards. It starts over until no shard has dropped more than its boundary says.
 func (q *Querier) Read(ctx context.Context, target reads.Target, op reads.Op) (reads.Result, error) {
-	a := &attempt{Config: q.config, read: target.Read, boundary: q.config.View.Archive().Boundary()}
+	a := &attempt{
+		Config: q.config, read: target.Read, omit: target.Omit, boundary: q.config.View.Archive().Boundary(),
+	}
 	for futile := 0; futile < futileMax; {
 		confirmed.SetBoundary(ctx, a.boundary)
 		result, err := a.try(ctx, op)
@@ -192,9 +194,9 @@ func (a *attempt) archived(ctx context.Context, s selection) (archive.View, erro
 	}
 	view := state.View(s.metrics...)
 	view.Versions = state.Between(archive.DayOf(s.from), archive.DayOf(s.to)+1)
-	if omissions := optional.Of(ctx); omissions != nil {
+	if a.omit != nil {
 		view.Optional = true
-		view.Versions = withoutDamaged(view.Versions, state, omissions)
+		view.Versions = withoutDamaged(view.Versions, state, a.omit)
 	}
 	return view, nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/reads"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/ports/panics"
 )
@@ -137,7 +136,7 @@ func (a *attempt) scanEach(ctx context.Context, pieces []piece, take func(int, r
 				results[i], err = a.scanPiece(ctx, wave[i], memory[i])
 				omitted[i] = wave[i].view.Optional && fault.IsTransient(err) && ctx.Err() == nil
 				if omitted[i] {
-					optional.Of(ctx).Omit(err)
+					a.omit(err)
 				} else if err != nil {
 					first.Do(func() { failure = err })
 					cancel(err)

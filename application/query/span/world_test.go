@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -171,7 +172,7 @@ func (f files) ArchiveSamples(ctx context.Context, view archive.View, q rawdata.
 func (f files) ArchiveLatest(
 	ctx context.Context, view archive.View, name metric.Metric, matchers metric.Matchers,
 ) (metric.Sample, bool, error) {
-	return f.of(ctx, view).Latest(ctx, onlyShard, name, matchers)
+	return f.of(ctx, view).Latest(ctx, onlyShard, reads.Latest{Metric: name, Matchers: matchers})
 }
 
 func (f files) ArchiveSeries(ctx context.Context, view archive.View, l metric.Listing) ([]string, error) {

@@ -12,7 +12,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // scanMax bounds the time for reading the samples of one preview.
@@ -32,14 +31,13 @@ func AddMarked(ctx context.Context, queries inbound.Queries, counts []*Count) {
 	defer cancel()
 	bySamples := func(a, b *Count) int { return cmp.Compare(a.Samples, b.Samples) }
 	for _, c := range slices.SortedFunc(slices.Values(counts), bySamples) {
-		var archived optional.Archive
 		whole := c.Selector // with the rest of the records at its end
 		whole.Range, _ = calendar.NewTimeRange(new(whole.Range.From()), new(whole.Range.To().MillisecondEnd()))
-		all := queries.Scan(inbound.ScanRequest{Selector: whole})
-		err := inbound.Drain(archived.Allow(ctx), all, func(s *rawdata.Series) {
+		all := queries.Scan(inbound.ScanRequest{Selector: whole, AllowPartial: true})
+		err := inbound.Drain(ctx, all, func(s *rawdata.Series) {
 			marked := rawdata.CountMarkedIn([]rawdata.Series{*s}, c.Selector.Range)
 			c.Samples += uint64(marked.Samples())
 		})
-		c.Exact = err == nil && archived.Omitted() == nil
+		c.Exact = err == nil && all.OmittedDays() == nil
 	}
 }

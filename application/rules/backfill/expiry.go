@@ -84,7 +84,7 @@ func (r *run) inputMetrics(ctx context.Context, j *job) (names []string, complet
 		if err != nil {
 			return nil, false, err
 		}
-		listed, err := r.config.Queries.ListSeries(withOptionalArchive(ctx), inbound.ListRequest{Listing: listing})
+		listed, err := r.config.Queries.ListSeries(ctx, inbound.ListRequest{Listing: listing, AllowPartial: true})
 		if err != nil {
 			return nil, false, err
 		}

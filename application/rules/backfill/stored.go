@@ -9,7 +9,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
-	"github.com/raftmetrics/raftmetrics/ports/optional"
 )
 
 // storedResult is a sample of a recorded metric, or the first value of a histogram.
@@ -49,6 +48,7 @@ func (r *run) readResults(
 }
 
 // eachValue visits the stored values of a metric in [from, to], those of a series in order, until visit fails.
+// Like oldestSample it goes on while the archive is down, since backfills write only open days.
 func (r *run) eachValue(
 	ctx context.Context, name string, from, to metric.Timestamp,
 	visit func(metric.Series, metric.Timestamp, float64) error,
@@ -57,8 +57,7 @@ func (r *run) eachValue(
 	if err != nil {
 		return err
 	}
-	ctx = withOptionalArchive(ctx)
-	cursor := r.config.Queries.Scan(inbound.ScanRequest{Selector: selector})
+	cursor := r.config.Queries.Scan(inbound.ScanRequest{Selector: selector, AllowPartial: true})
 	for more := true; more && err == nil; {
 		more, err = cursor.Next(ctx, func(s *rawdata.Series) error {
 			for _, c := range s.Columns {
@@ -80,8 +79,8 @@ func (r *run) oldestSample(ctx context.Context, name string, from, to metric.Tim
 	if err != nil {
 		return 0, err
 	}
-	page, release, err := r.config.Queries.SamplesPage(withOptionalArchive(ctx),
-		inbound.PageRequest{Selector: selector, Limit: 1, AsStored: true})
+	page, release, err := r.config.Queries.SamplesPage(ctx,
+		inbound.PageRequest{Selector: selector, Limit: 1, AsStored: true, AllowPartial: true})
 	if err != nil {
 		return 0, err
 	}
@@ -93,11 +92,6 @@ func (r *run) oldestSample(ctx context.Context, name string, from, to metric.Tim
 		}
 	}
 	return oldest, nil
-}
-
-// withOptionalArchive lets reads go on while the archive is down. Backfills write only open days.
-func withOptionalArchive(ctx context.Context) context.Context {
-	return new(optional.Archive).Allow(ctx)
 }
 
 func selectorOf(name string, from, to metric.Timestamp) (s rawdata.Selector, err error) {

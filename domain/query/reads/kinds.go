@@ -2,6 +2,7 @@ package reads
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -136,7 +137,12 @@ type Latest struct {
 	yields[Newest]
 	Metric   metric.Metric
 	Matchers metric.Matchers
+	// WithoutSlot says that the read has not waited for a slot of its node, because it is usually brief.
+	WithoutSlot bool
 }
+
+// ErrNeedsSlot means that a read without a slot has turned out to be long. It is then repeated in a slot.
+var ErrNeedsSlot = errors.New("the read needs a slot")
 
 // Newest is the result of Latest.
 type Newest struct {
@@ -156,9 +162,9 @@ func (n Newest) Or(other Newest) Newest {
 func (o Latest) Extents() []Extent { return []Extent{{Metric: o.Metric, From: metric.TimestampMin}} }
 
 // Restrict implements Op.
-func (o Latest) Restrict(p metric.Part) (Op, error) {
-	matchers, err := p.Select(o.Metric, o.Matchers)
-	return Latest{Metric: o.Metric, Matchers: matchers}, err
+func (o Latest) Restrict(p metric.Part) (_ Op, err error) {
+	o.Matchers, err = p.Select(o.Metric, o.Matchers)
+	return o, err
 }
 
 // Merge implements Op.

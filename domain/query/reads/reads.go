@@ -86,6 +86,9 @@ func (e Extent) shards(placement shard.Map) (shards []shard.ID) {
 type Target struct {
 	consistency.Read
 	Days *archive.View
+	// Omit, unless nil, lets a gateway omit the archived days that it cannot read. It gets the causes, maybe several at
+	// once.
+	Omit func(cause error)
 }
 
 // InShards returns the target of a read of shards.

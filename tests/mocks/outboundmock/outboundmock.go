@@ -6841,9 +6841,9 @@ func (c *MockShardReaderBoundaryCall) DoAndReturn(f func(shard.ID) (archive.Boun
 }
 
 // Latest mocks base method.
-func (m *MockShardReader) Latest(ctx context.Context, shards []shard.ID, name metric.Metric, matchers metric.Matchers) (metric.Sample, bool, error) {
+func (m *MockShardReader) Latest(ctx context.Context, shards []shard.ID, q reads.Latest) (metric.Sample, bool, error) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Latest", ctx, shards, name, matchers)
+	ret := m.ctrl.Call(m, "Latest", ctx, shards, q)
 	ret0, _ := ret[0].(metric.Sample)
 	ret1, _ := ret[1].(bool)
 	ret2, _ := ret[2].(error)
@@ -6851,9 +6851,9 @@ func (m *MockShardReader) Latest(ctx context.Context, shards []shard.ID, name me
 }
 
 // Latest indicates an expected call of Latest.
-func (mr *MockShardReaderMockRecorder) Latest(ctx, shards, name, matchers any) *MockShardReaderLatestCall {
+func (mr *MockShardReaderMockRecorder) Latest(ctx, shards, q any) *MockShardReaderLatestCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Latest", reflect.TypeOf((*MockShardReader)(nil).Latest), ctx, shards, name, matchers)
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Latest", reflect.TypeOf((*MockShardReader)(nil).Latest), ctx, shards, q)
 	return &MockShardReaderLatestCall{Call: call}
 }
 
@@ -6869,13 +6869,13 @@ func (c *MockShardReaderLatestCall) Return(arg0 metric.Sample, arg1 bool, arg2 e
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockShardReaderLatestCall) Do(f func(context.Context, []shard.ID, metric.Metric, metric.Matchers) (metric.Sample, bool, error)) *MockShardReaderLatestCall {
+func (c *MockShardReaderLatestCall) Do(f func(context.Context, []shard.ID, reads.Latest) (metric.Sample, bool, error)) *MockShardReaderLatestCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockShardReaderLatestCall) DoAndReturn(f func(context.Context, []shard.ID, metric.Metric, metric.Matchers) (metric.Sample, bool, error)) *MockShardReaderLatestCall {
+func (c *MockShardReaderLatestCall) DoAndReturn(f func(context.Context, []shard.ID, reads.Latest) (metric.Sample, bool, error)) *MockShardReaderLatestCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }

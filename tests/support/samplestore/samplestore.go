@@ -116,6 +116,9 @@ func (s *Store) Count(metricName string) (n int) {
 // Pages is an inbound.Cursor with one series in each page.
 type Pages []rawdata.Series
 
+// OmittedDays implements inbound.Cursor.
+func (*Pages) OmittedDays() error { return nil }
+
 // Next implements inbound.Cursor.
 func (p *Pages) Next(_ context.Context, use func(*rawdata.Series) error) (more bool, err error) {
 	if len(*p) > 0 {
