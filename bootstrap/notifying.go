@@ -90,7 +90,7 @@ func (n *Node) buildWebhook() (err error) {
 // buildNotifying builds what sends the alerts of the rules in a registry.
 func (m *member) buildNotifying(registry *rules.Registry) (*notifying, error) {
 	n, parts := m.node, &notifying{}
-	store := ledger.New(m.ownRecorder(), m.writer, m.queries.For(workload.State), m.clock)
+	store := ledger.New(m.ownRecorder(), m.writer, m.unrestrictedQueries.For(workload.State), m.clock)
 	parts.inFlight = &delivery.InFlight{Self: n.self().ID(), Owners: m.owners, Clock: m.clock}
 	parts.history = delivery.NewHistory(delivery.HistoryConfig{
 		Node: n.self().ID().String(), Store: store, Clock: m.clock, Timer: n.clock, Observer: n.events,
@@ -163,7 +163,7 @@ type notificationsPort struct {
 
 func (m *member) notificationsPort() notificationsPort {
 	// Clients read the history in their own class, so that they take no memory or slots from alerting.
-	store := ledger.New(nil, nil, m.queries, m.clock)
+	store := ledger.New(nil, nil, m.unrestrictedQueries, m.clock)
 	return notificationsPort{
 		m.silences, owners.Tester{Tracker: m.owners, Store: m.prober()}, delivery.HistoryReader{Store: store},
 	}

@@ -104,18 +104,17 @@ func (c Caller) part(s Scope) metric.Part {
 	}
 }
 
-// Permission returns the restrictions that the use cases must enforce during one request; limited is false if there are
-// none. Once some samples of a request are admitted, the rest are too, because a client whose request fails halfway
-// resends all of it.
-func (c Caller) Permission() (p inbound.Permission, limited bool) {
-	p = c.permission
+// Permission returns the restrictions that the use cases must enforce during one request. Once some samples of a
+// request are admitted, the rest are too, because a client whose request fails halfway resends all of it.
+func (c Caller) Permission() inbound.Permission {
+	p := c.permission
 	p.Name = c.name
 	if c.samplesMax > 0 {
 		begun := false // guarded by the usage's lock
 		p.Admit = func(samples int) error { return c.admit(samples, &begun) }
 	}
 	p.NoClusterState = c.May(Write) && !c.May(Admin)
-	return p, c.samplesMax > 0 || !c.IsUnrestricted() || p.NoClusterState
+	return p
 }
 
 // isExpired reports whether the token has expired at now.

@@ -27,7 +27,7 @@ func TestPatterns(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, ok := tokens.Find("a-token-of-the-team", time.Now)
-		p, _ := c.Permission()
+		p := c.Permission()
 		got := []bool{
 			c.May(Read) && p.Reads.Has(ours), c.May(Read) && p.Reads.Has(theirs), c.May(Write) && p.Writes.Has(ours),
 			c.May(Write) && p.Writes.Has(theirs),
@@ -138,7 +138,7 @@ func TestTokenLimitsSurviveReload(t *testing.T) {
 
 		store := func(samples int, want time.Duration) {
 			t.Helper()
-			p, _ := after.Permission()
+			p := after.Permission()
 			wait := time.Duration(0)
 			err := p.Admit(samples)
 			if err != nil {
@@ -156,7 +156,7 @@ func TestTokenLimitsSurviveReload(t *testing.T) {
 		store(1, 0)
 
 		time.Sleep(time.Second)
-		p, _ := after.Permission()
+		p := after.Permission()
 		for part := range 3 { // of one request
 			if err := p.Admit(200); err != nil {
 				t.Errorf("part %d of a large request: %v", part, err)

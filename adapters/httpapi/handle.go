@@ -119,9 +119,7 @@ func (s *Server) dispatch(x *response.Exchange, r *http.Request, found routes.Ro
 		}
 		defer leave()
 	}
-	if permission, limited := x.Caller.Permission(); limited {
-		r = r.WithContext(inbound.WithPermission(r.Context(), permission))
-	}
+	r = r.WithContext(inbound.WithPermission(r.Context(), x.Caller.Permission()))
 	if op.Scope == access.Write || found.Probe {
 		return op.Handler(x, r, vars)
 	}

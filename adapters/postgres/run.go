@@ -67,10 +67,7 @@ func (c *session) submit(
 		return 0, err
 	}
 	defer leave()
-	if permission, limited := c.caller.Permission(); limited {
-		ctx = inbound.WithPermission(ctx, permission)
-	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(inbound.WithPermission(ctx, c.caller.Permission()))
 	defer cancel()
 	c.cancelStatement.Store(&cancel)
 	ctx, done := c.ports.Running.Watch(ctx, c.timeout(), q)

@@ -41,24 +41,18 @@ var (
 // NewAdministration returns the ports that guard next.
 func NewAdministration(next UseCases) *Administration { return &Administration{next: next} }
 
-// isUnrestricted reports whether the caller may read and write all series.
-func isUnrestricted(ctx context.Context) bool {
-	p := inbound.PermissionOf(ctx)
-	return p.Reads.IsAll() && p.Writes.IsAll()
-}
-
 // guard calls next if the caller is unrestricted.
 func guard[T any](ctx context.Context, next func(context.Context) (T, error)) (none T, err error) {
-	if !isUnrestricted(ctx) {
-		return none, errRestricted
+	if err := requireUnrestricted(ctx); err != nil {
+		return none, err
 	}
 	return next(ctx)
 }
 
 // guardErr is guard for calls that return only an error.
 func guardErr(ctx context.Context, next func() error) error {
-	if !isUnrestricted(ctx) {
-		return errRestricted
+	if err := requireUnrestricted(ctx); err != nil {
+		return err
 	}
 	return next()
 }
@@ -155,7 +149,7 @@ func (a *Administration) Watch(
 
 // Queries implements inbound.Running.
 func (a *Administration) Queries(ctx context.Context) (none inbound.QueryOverview) {
-	if !isUnrestricted(ctx) {
+	if requireUnrestricted(ctx) != nil {
 		return none
 	}
 	return a.next.Running.Queries(ctx)

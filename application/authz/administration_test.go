@@ -17,6 +17,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
 
+// unrestricted returns the context of a caller who may read and write all series.
+func unrestricted(t *testing.T) context.Context {
+	t.Helper()
+	return inbound.WithPermission(t.Context(), inbound.Permission{})
+}
+
 // restricted returns callers who are restricted in reading, in writing, and in both.
 func restricted(t *testing.T) (callers []context.Context) {
 	t.Helper()
@@ -65,7 +71,7 @@ func TestAdministrationGuardsEveryMethod(t *testing.T) {
 			}
 			ctrl.RecordCall(port.Interface(), method.Name, slices.Repeat([]any{anything}, signature.NumIn())...).
 				Return(append(results, errNext)...)
-			if err := call(t.Context()); !errors.Is(err, errNext) {
+			if err := call(unrestricted(t)); !errors.Is(err, errNext) {
 				t.Errorf("%s = %v for an unrestricted caller, want %v", method.Name, err, errNext)
 			}
 			guarded++
@@ -84,6 +90,8 @@ func TestRunningQueriesAreHiddenFromRestrictedCallers(t *testing.T) {
 		next.EXPECT().Watch(ctx, time.Second, running.Query{ID: "1"})
 		a.Watch(ctx, time.Second, running.Query{ID: "1"})
 	}
-	next.EXPECT().Queries(t.Context())
-	a.Queries(t.Context())
+	a.Queries(t.Context()) // without a permission
+	ctx := unrestricted(t)
+	next.EXPECT().Queries(ctx)
+	a.Queries(ctx)
 }

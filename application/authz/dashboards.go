@@ -14,11 +14,15 @@ var errNotShared = fault.New(fault.NotFound, "document_unknown", "no dashboard o
 // EachDashboard implements inbound.Dashboards. Charts name metrics and tags, so a restricted caller gets only the
 // dashboards that are shared with it.
 func (a *Administration) EachDashboard(ctx context.Context, use func(inbound.Dashboard) error) error {
-	if isUnrestricted(ctx) {
+	p, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return err
+	}
+	if isUnrestricted(p) {
 		return a.next.Dashboards.EachDashboard(ctx, use)
 	}
 	return a.next.Dashboards.EachDashboard(ctx, func(d inbound.Dashboard) error {
-		if !isShared(ctx, d) {
+		if !slices.Contains(d.SharedWith, p.Name) {
 			return nil
 		}
 		return use(sharedPart(d))
@@ -27,20 +31,20 @@ func (a *Administration) EachDashboard(ctx context.Context, use func(inbound.Das
 
 // Dashboard implements inbound.Dashboards.
 func (a *Administration) Dashboard(ctx context.Context, name string) (inbound.Dashboard, error) {
+	p, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return inbound.Dashboard{}, err
+	}
 	d, err := a.next.Dashboards.Dashboard(ctx, name)
 	switch {
-	case isUnrestricted(ctx):
+	case isUnrestricted(p):
 		return d, err
 	case err != nil && fault.KindOf(err) != fault.NotFound:
 		return inbound.Dashboard{}, err
-	case err != nil || !isShared(ctx, d):
+	case err != nil || !slices.Contains(d.SharedWith, p.Name):
 		return inbound.Dashboard{}, errNotShared
 	}
 	return sharedPart(d), nil
-}
-
-func isShared(ctx context.Context, d inbound.Dashboard) bool {
-	return slices.Contains(d.SharedWith, inbound.PermissionOf(ctx).Name)
 }
 
 // sharedPart removes what may name other series or tokens, and is no title or query.

@@ -21,5 +21,8 @@ func (g *Deletions) Delete(ctx context.Context, d inbound.SeriesDeletion) (inbou
 
 // Preview implements inbound.Deletions. It only reads, which Reader restricts.
 func (g *Deletions) Preview(ctx context.Context, d inbound.SeriesDeletion) ([]inbound.DeletionPreview, error) {
+	if _, err := inbound.PermissionOf(ctx); err != nil {
+		return nil, err
+	}
 	return g.next.Preview(ctx, d)
 }

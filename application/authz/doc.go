@@ -4,4 +4,8 @@
 // clients use. Adapters receive nothing else, so no request bypasses them: reads are narrowed to the caller's series,
 // samples of other series are rejected, and requests that concern all series are rejected as a whole. Requests of
 // unrestricted callers pass through unchanged.
+//
+// A call without a permission gets inbound.ErrNoPermission, except from Health. Adapters put that of the token into the
+// context, and internal callers name theirs with Reader.As and Recorder.As. Requests between nodes do not pass here:
+// the gateway has restricted them.
 package authz

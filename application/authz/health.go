@@ -9,7 +9,8 @@ import (
 
 var _ inbound.HealthReporter = (*Health)(nil)
 
-// Health hides the messages of problems from restricted callers, because some of them name metrics.
+// Health hides the messages of problems from restricted callers, because some of them name metrics. It is the
+// one port that needs no permission, since probes have no token. A caller without one counts as restricted.
 type Health struct{ next inbound.HealthReporter }
 
 // NewHealth returns a reporter that guards next.
@@ -18,7 +19,7 @@ func NewHealth(next inbound.HealthReporter) *Health { return &Health{next: next}
 // Health implements inbound.HealthReporter.
 func (h *Health) Health(ctx context.Context) inbound.Health {
 	health := h.next.Health(ctx)
-	if isUnrestricted(ctx) || len(health.Problems) == 0 {
+	if len(health.Problems) == 0 || requireUnrestricted(ctx) == nil {
 		return health
 	}
 	health.Message = health.NodeID + " is " + string(health.Status)

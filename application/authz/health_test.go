@@ -23,7 +23,16 @@ func TestProblemMessagesAreHiddenFromRestrictedCallers(t *testing.T) {
 			t.Errorf("Health = %+v, want the code without the message", got)
 		}
 	}
-	if got := h.Health(t.Context()); got.Message != secret || got.Problems[0].Message != secret {
+	if got := h.Health(unrestricted(t)); got.Message != secret || got.Problems[0].Message != secret {
 		t.Errorf("Health = %+v for an unrestricted caller, want the messages", got)
+	}
+}
+
+func TestHealthNeedsNoPermission(t *testing.T) {
+	next := inboundmock.NewMockHealthReporter(gomock.NewController(t))
+	next.EXPECT().Health(anything).Return(inbound.Health{Ready: true, Problems: []inbound.Problem{{Message: "secret"}}})
+	got := authz.NewHealth(next).Health(t.Context())
+	if !got.Ready || len(got.Problems) != 1 || got.Problems[0].Message == "secret" {
+		t.Errorf("Health=%+v, want it ready, with a problem whose message is hidden", got)
 	}
 }

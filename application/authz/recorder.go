@@ -16,22 +16,30 @@ var _ inbound.Recorder = (*Recorder)(nil)
 const shownMax = 10
 
 // Recorder rejects samples of series that the caller may not write, and writes beyond the caller's rate limit.
-type Recorder struct{ next inbound.Recorder }
+type Recorder struct {
+	next  inbound.Recorder
+	named *inbound.Permission // see As
+}
 
 // NewRecorder returns a recorder that guards next.
 func NewRecorder(next inbound.Recorder) *Recorder { return &Recorder{next: next} }
 
+// As returns the recorder of an internal caller, which has the permission p whatever its context says.
+func (r *Recorder) As(p inbound.Permission) *Recorder { return &Recorder{next: r.next, named: &p} }
+
 // Record implements inbound.Recorder. In addition to the errors of next it returns Exhausted and Forbidden
 // (series_not_allowed). After the latter nothing is stored, unless the request has Rejections.
 func (r *Recorder) Record(ctx context.Context, req inbound.RecordRequest) (inbound.RecordReply, error) {
-	permission := inbound.PermissionOf(ctx)
+	permission, err := permissionOf(ctx, r.named)
+	if err != nil {
+		return inbound.RecordReply{}, err
+	}
 	if permission.Admit != nil {
 		if err := permission.Admit(len(req.Observations)); err != nil {
 			return inbound.RecordReply{}, err
 		}
 	}
 	var rejected []int
-	var err error
 	switch {
 	case !permission.Writes.IsAll(): // No pattern covers the cluster's state.
 		rejected, err = checkPattern(permission.Writes, req.Observations)

@@ -69,7 +69,7 @@ func TestWritesOutsideThePattern(t *testing.T) {
 		t.Errorf("%v after %s samples, want %v", err, strconv.Itoa(admitted), full)
 	}
 	stored = nil
-	if _, err := r.Record(t.Context(), inbound.RecordRequest{Observations: batch}); err != nil ||
+	if _, err := r.Record(unrestricted(t), inbound.RecordRequest{Observations: batch}); err != nil ||
 		len(stored) != len(batch) {
 		t.Errorf("without a permission: %v, stored %q", err, stored)
 	}
@@ -104,7 +104,7 @@ func TestOnlyUnrestrictedCallersDelete(t *testing.T) {
 		}
 	}
 	next.EXPECT().Delete(anything, anything).Return(inbound.DeleteReply{Samples: 3}, nil)
-	if reply, err := r.Delete(t.Context(), inbound.SeriesDeletion{}); err != nil || reply.Samples != 3 {
+	if reply, err := r.Delete(unrestricted(t), inbound.SeriesDeletion{}); err != nil || reply.Samples != 3 {
 		t.Errorf("Delete = %+v, %v, want 3 samples", reply, err)
 	}
 }

@@ -20,8 +20,12 @@ func NewRouting(next inbound.Routing) *Routing { return &Routing{next: next} }
 // RoutingStatus implements inbound.Routing. Clients probe it, so restricted callers get it too, but without the routes
 // and the nodes.
 func (a *Routing) RoutingStatus(ctx context.Context) (inbound.RoutingStatus, error) {
+	p, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return inbound.RoutingStatus{}, err
+	}
 	status, err := a.next.RoutingStatus(ctx)
-	if !isUnrestricted(ctx) {
+	if !isUnrestricted(p) {
 		status.YAML, status.Receivers, status.EmptyReceivers, status.Nodes = "", nil, nil, nil
 	}
 	return status, err
@@ -29,8 +33,12 @@ func (a *Routing) RoutingStatus(ctx context.Context) (inbound.RoutingStatus, err
 
 // Receivers implements inbound.Routing. A restricted caller gets those that its alerts are routed to.
 func (a *Routing) Receivers(ctx context.Context) ([]routing.Receiver, error) {
+	p, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return nil, err
+	}
 	receivers, err := a.next.Receivers(ctx)
-	if err != nil || isUnrestricted(ctx) {
+	if err != nil || isUnrestricted(p) {
 		return receivers, err
 	}
 	own, err := a.AlertGroups(ctx)
@@ -44,16 +52,19 @@ func (a *Routing) Receivers(ctx context.Context) ([]routing.Receiver, error) {
 
 // AlertGroups implements inbound.Routing. A caller gets the alerts whose series of ALERTS it may read.
 func (a *Routing) AlertGroups(ctx context.Context) (inbound.AlertGroups, error) {
+	p, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return inbound.AlertGroups{}, err
+	}
 	all, err := a.next.AlertGroups(ctx)
-	reads := inbound.PermissionOf(ctx).Reads
-	if err != nil || reads.IsAll() {
+	if err != nil || p.Reads.IsAll() {
 		return all, err
 	}
 	own := inbound.AlertGroups{MissingSources: all.MissingSources}
 	for _, g := range all.Groups {
 		g.RouteLabels = nil // their templates have seen all alerts of the group
 		g.Alerts = slices.DeleteFunc(slices.Clone(g.Alerts), func(s routing.Status) bool {
-			return !mayRead(reads, &s.Alert)
+			return !mayRead(p.Reads, &s.Alert)
 		})
 		if len(g.Alerts) > 0 {
 			own.Groups = append(own.Groups, g)

@@ -44,8 +44,8 @@ func TestRoutingShowsOnlyOwnAlerts(t *testing.T) {
 	})
 	same(guarded.Receivers(ctx))([]routing.Receiver{{Name: "chat"}})
 	same(guarded.RoutingStatus(ctx))(inbound.RoutingStatus{Config: routing.Config{Version: "1"}})
-	same(guarded.AlertGroups(t.Context()))(all)
-	same(guarded.Receivers(t.Context()))(config.Receivers)
+	same(guarded.AlertGroups(unrestricted(t)))(all)
+	same(guarded.Receivers(unrestricted(t)))(config.Receivers)
 	for _, caller := range restricted(t) {
 		if err := guarded.PostAlerts(caller, nil); fault.KindOf(err) != fault.Forbidden {
 			t.Errorf("a restricted caller posts alerts: %v", err)

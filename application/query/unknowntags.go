@@ -27,7 +27,8 @@ const (
 func (s *Service) checkTags(ctx context.Context, req *inbound.AggregateRequest, result *aggregate.Result) error {
 	name := req.Query.Metric()
 	// What is known of all series must not reach a caller who may read only some.
-	seesAll := inbound.PermissionOf(ctx).Reads.IsAll()
+	permission, err := inbound.PermissionOf(ctx)
+	seesAll := err == nil && permission.Reads.IsAll()
 	doubted := slices.DeleteFunc(unprovenTags(&req.Request, result), func(key string) bool {
 		return seesAll && s.knownTags.has(name, key)
 	})

@@ -20,7 +20,11 @@ func (s *Service) TagDatabase(ctx context.Context, database string, observations
 	if database == "" {
 		return nil
 	}
-	if err := s.separate(ctx, s.observeDatabase(ctx, database, observations)); err != nil {
+	permission, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.separate(ctx, s.observeDatabase(permission.Writes, database, observations)); err != nil {
 		return err
 	}
 	if !s.list().HasDatabase(database) {
@@ -40,7 +44,7 @@ func (s *Service) TagDatabase(ctx context.Context, database string, observations
 
 // observeDatabase returns the entries that a write shows to be missing.
 func (s *Service) observeDatabase(
-	ctx context.Context, database string, observations []metric.Observation,
+	writable metric.Part, database string, observations []metric.Observation,
 ) (found []sender.Entry) {
 	list := s.list()
 	now := metric.Timestamp(s.config.Clock.Now().UnixMicro())
@@ -55,7 +59,6 @@ func (s *Service) observeDatabase(
 		return nil
 	}
 	s.databases.HasPeers = len(s.config.Members.NodeIDs()) > 1
-	writable := inbound.PermissionOf(ctx).Writes
 	hasEntries := list.HasDatabase(database)
 	for i := range observations {
 		series := observations[i].Series()

@@ -26,13 +26,16 @@ const (
 
 // Compare implements inbound.Senders.
 func (s *Service) Compare(ctx context.Context, probes []inbound.SenderProbe) (result inbound.Comparison, _ error) {
-	writable := inbound.PermissionOf(ctx).Writes
+	permission, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return result, err
+	}
 	latest := metric.Timestamp(s.config.Clock.Now().Add(aheadMax).UnixMicro())
 	removals := s.list().Removals()
 	indexes := make([]int, 0, len(probes))
 	evidence := make([]sender.Probe, 0, len(probes))
 	for i, p := range probes {
-		if p.At <= latest && writable.Has(p.Series) {
+		if p.At <= latest && permission.Writes.Has(p.Series) {
 			p.Probe.Series += removals // What led to a removed entry must not list it again.
 			indexes = append(indexes, i)
 			evidence = append(evidence, p.Probe)

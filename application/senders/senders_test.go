@@ -156,7 +156,7 @@ func restrictedTo(t *testing.T, job string) context.Context {
 
 func TestSendersOfDifferentGatewaysAreListedAndRemoved(t *testing.T) {
 	w := newWorld(t)
-	if c, err := w.collide(t.Context(), "shop"); err != nil || len(c.Separated) != 1 {
+	if c, err := w.collide(unrestricted(t), "shop"); err != nil || len(c.Separated) != 1 {
 		t.Fatalf("%+v, %v, want a separation", c, err)
 	}
 	key := sender.Key{Job: "shop"}
@@ -173,11 +173,11 @@ func TestSendersOfDifferentGatewaysAreListedAndRemoved(t *testing.T) {
 		t.Errorf("after the job has got IDs: %q", got)
 	}
 
-	w.must(w.nodes[2].RemoveSeparation(t.Context(), key.ID()))
-	_, err := w.nodes[2].Compare(t.Context(), w.probe("shop", 20, 9050, 100_060))
+	w.must(w.nodes[2].RemoveSeparation(unrestricted(t), key.ID()))
+	_, err := w.nodes[2].Compare(unrestricted(t), w.probe("shop", 20, 9050, 100_060))
 	w.must(err)
 	w.expectListed("")
-	if err := w.nodes[2].RemoveSeparation(t.Context(), key.ID()); fault.KindOf(err) != fault.NotFound {
+	if err := w.nodes[2].RemoveSeparation(unrestricted(t), key.ID()); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("a second removal: %v", err)
 	}
 }
@@ -195,16 +195,16 @@ func TestOnlyPermittedWritesAreEvidence(t *testing.T) {
 func TestWriteFailsUntilItsSendersAreListed(t *testing.T) {
 	w := newWorld(t)
 	w.putError = errors.New("no leader")
-	if _, err := w.collide(t.Context(), "shop"); fault.KindOf(err) != fault.Unavailable {
+	if _, err := w.collide(unrestricted(t), "shop"); fault.KindOf(err) != fault.Unavailable {
 		t.Errorf("%v, want the advice to retry", err)
 	}
 	w.putError = cluster.ErrConfigObjectsFull
-	if c, err := w.collide(t.Context(), "shop"); err != nil || len(c.Shared) != 1 {
+	if c, err := w.collide(unrestricted(t), "shop"); err != nil || len(c.Shared) != 1 {
 		t.Errorf("%+v, %v, want a write that reports the collision", c, err)
 	}
 	w.putError = nil
-	w.race = func() { w.takeTurns(t.Context(), "orders") } // on another node
-	_, err := w.collide(t.Context(), "shop")
+	w.race = func() { w.takeTurns(unrestricted(t), "orders") } // on another node
+	_, err := w.collide(unrestricted(t), "shop")
 	w.must(err)
 	w.expectListed("staging shop")
 }
@@ -215,7 +215,7 @@ func TestFullListIsNamed(t *testing.T) {
 	for i := range sender.EntriesMax + 1 {
 		probes = append(probes, w.probe(strconv.Itoa(i), 10, 8980, 1)[0], w.probe(strconv.Itoa(i), 20, 8990, 2)[0])
 	}
-	c, err := w.nodes[0].Compare(t.Context(), probes)
+	c, err := w.nodes[0].Compare(unrestricted(t), probes)
 	if got := w.nodes[0].Find(); err != nil || len(c.Shared) != 1 || !strings.Contains(got, "995 more") ||
 		!strings.Contains(got, "full") {
 		t.Errorf("%d remain shared (%v), and /health has %q", len(c.Shared), err, got)
@@ -228,10 +228,10 @@ func TestStoredSamplesReplaceLostEvidence(t *testing.T) {
 	series := w.series(`requests{job="shop"}`)
 	column := rawdata.NewRegularColumn(int64(8900*second), int64(30*second), []float64{840, 900, 60})
 	w.stored = []rawdata.Series{{Series: series, Columns: []rawdata.Column{column}}}
-	_, err := w.nodes[1].Compare(t.Context(), w.probe("shop", 8900, 8990, 120))
+	_, err := w.nodes[1].Compare(unrestricted(t), w.probe("shop", 8900, 8990, 120))
 	w.must(err)
 	w.expectListed("")
-	_, err = w.nodes[2].Compare(t.Context(), w.probe("shop", 10, 8990, 960))
+	_, err = w.nodes[2].Compare(unrestricted(t), w.probe("shop", 10, 8990, 960))
 	w.must(err)
 	w.expectListed("shop")
 
@@ -263,7 +263,7 @@ func TestOnlyTheSharedMetricOfTheLaterDatabaseIsTagged(t *testing.T) {
 		w := newWorld(t)
 		want = key + ` cpu{host="prod"} ` + want + ` cpu{host="staging"}`
 		for range 2 {
-			if got := strings.Join(w.takeTurns(t.Context(), key), " "); got != want {
+			if got := strings.Join(w.takeTurns(unrestricted(t), key), " "); got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
 		}
@@ -273,4 +273,10 @@ func TestOnlyTheSharedMetricOfTheLaterDatabaseIsTagged(t *testing.T) {
 	}
 	f("orders", `orders{db="staging"}`)
 	f(`orders{db="main"}`, `orders{db="main",influx_db="staging"}`)
+}
+
+// unrestricted returns the context of a caller who may read and write all series.
+func unrestricted(t *testing.T) context.Context {
+	t.Helper()
+	return inbound.WithPermission(t.Context(), inbound.Permission{})
 }

@@ -24,15 +24,18 @@ func (s *Service) HaveSamples(
 	ctx context.Context, series []metric.Series, within metric.Interval,
 ) (map[string]bool, error) {
 	have := map[string]bool{}
-	writable := inbound.PermissionOf(ctx).Writes
+	permission, err := inbound.PermissionOf(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var permitted []metric.Series
 	for _, one := range series {
-		if writable.Has(one) {
+		if permission.Writes.Has(one) {
 			permitted = append(permitted, one)
 		}
 	}
 	selector := rawdata.Selector{Range: calendar.Between(within.First(), within.Last()), Newest: true}
-	err := s.read(ctx, permitted, selector, func(found *rawdata.Series) { have[found.Series.Key()] = true })
+	err = s.read(ctx, permitted, selector, func(found *rawdata.Series) { have[found.Series.Key()] = true })
 	return have, err
 }
 

@@ -3,6 +3,7 @@ package inbound
 import (
 	"context"
 
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -20,13 +21,20 @@ type Permission struct {
 // permissionKey is the key of a Permission in a context.
 type permissionKey struct{}
 
-// WithPermission returns a context for the requests of a caller. Every port enforces the permission.
+// WithPermission returns a context for the requests of a caller. Every port enforces the permission, and rejects a
+// read or write without one.
 func WithPermission(ctx context.Context, p Permission) context.Context {
 	return context.WithValue(ctx, permissionKey{}, p)
 }
 
-// PermissionOf returns the caller's permission. Without one the caller may read and store all series.
-func PermissionOf(ctx context.Context) Permission {
-	p, _ := ctx.Value(permissionKey{}).(Permission)
-	return p
+// ErrNoPermission is the error of a call whose context has no Permission. That is a bug of the adapter.
+var ErrNoPermission = fault.New(fault.Internal, "internal", "the call has no permission; see inbound.WithPermission")
+
+// PermissionOf returns the caller's permission, or ErrNoPermission.
+func PermissionOf(ctx context.Context) (Permission, error) {
+	p, ok := ctx.Value(permissionKey{}).(Permission)
+	if !ok {
+		return p, ErrNoPermission
+	}
+	return p, nil
 }

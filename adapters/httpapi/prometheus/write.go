@@ -58,7 +58,7 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 		return err
 	}
 	defer b.Close()
-	w.batch.Begin(a.ports.Now(), storable(r), a.recordFor(r))
+	w.batch.Begin(a.ports.Now(), storable(x), a.recordFor(r))
 	err = w.decoder.Decode(version, w.plain)
 	stored := a.reportStored(w.batch)
 	if version == remotewrite.Version2 {
@@ -88,7 +88,7 @@ func (a *API) DecodeWrite(
 		return err
 	}
 	defer b.Close()
-	w.batch.Begin(a.ports.Now(), storable(r), func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+	w.batch.Begin(a.ports.Now(), storable(x), func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		return inbound.RecordReply{}, record(req)
 	})
 	err = w.decoder.Decode(remotewrite.Version1, w.plain)
@@ -116,7 +116,7 @@ func (a *API) openWrite(x *response.Exchange, r *http.Request, w *write) (*admis
 }
 
 // storable returns the series that the caller may store.
-func storable(r *http.Request) metric.Part { return inbound.PermissionOf(r.Context()).Writes }
+func storable(x *response.Exchange) metric.Part { return x.Caller.Permission().Writes }
 
 // recordFor returns the function that stores the samples of a request. Each part of a large request gets the full write
 // timeout.
