@@ -2,11 +2,11 @@ package samplefile
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 )
 
@@ -49,25 +49,17 @@ func (s *Skipped) Add(count int, file string, line int) {
 type Sum struct {
 	Column string
 
-	rounded, lost float64 // as in Neumaier's summation
+	total aggregate.Compensated
 }
 
-func (s *Sum) add(value float64) {
-	next := s.rounded + value
-	if math.Abs(s.rounded) >= math.Abs(value) {
-		s.lost += (s.rounded - next) + value
-	} else {
-		s.lost += (value - next) + s.rounded
-	}
-	s.rounded = next
-}
+func (s *Sum) add(value float64) { s.total.Add(aggregate.Compensated{High: value}) }
 
-// Value returns the sum.
+// Value returns the sum, which is infinite after an overflow.
 func (s *Sum) Value() float64 {
-	if math.IsInf(s.rounded, 0) {
-		return s.rounded
+	if sum, err := s.total.Value(); err == nil {
+		return sum
 	}
-	return s.rounded + s.lost
+	return s.total.High
 }
 
 // sumOf returns the index of a column in Sums, to which it adds a new one.
