@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admin"
 	"github.com/raftmetrics/raftmetrics/domain/archive"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -257,11 +258,11 @@ func TestAdminRequestsHaveLongerTimeout(t *testing.T) {
 			t.Errorf("%s: %d", target, w.Code)
 		}
 	}
-	f("/cluster/verify", AdminTimeoutDefault)
+	f("/cluster/verify", admin.TimeoutDefault)
 	f("/cluster/verify?timeout=20s", 20*time.Second)
 	f("/cluster/verify?timeout=5m", 5*time.Minute)
 	f("/cluster/verify?timeout=5h", 5*time.Hour)
-	f("/cluster/verify?timeout=30d", VerifyTimeoutMax)
+	f("/cluster/verify?timeout=30d", admin.VerifyTimeoutMax)
 	for _, target := range []string{"/cluster", "/cluster/verify"} {
 		if w := rg.do(request("GET", target+"?timeout=soon", "")); w.Code != http.StatusBadRequest {
 			t.Errorf("%s: %d", target, w.Code)
@@ -317,11 +318,11 @@ func TestLongAdminRequestKeepsItsConnection(t *testing.T) {
 				t.Errorf("%s %s for %v: %d %s, want %d", method, path, work, status, text, want)
 			}
 		}
-		f("GET", "/cluster/verify", AdminTimeoutDefault-time.Second, http.StatusOK)
-		f("GET", "/cluster/verify", AdminTimeoutDefault+time.Second, http.StatusGatewayTimeout)
-		f("POST", "/cluster/flush", AdminTimeoutMax-time.Second, http.StatusOK)
-		f("GET", "/cluster/verify?timeout=15m", AdminTimeoutMax-time.Second, http.StatusOK)
-		f("POST", "/cluster/flush?timeout=15m", AdminTimeoutMax+time.Second, http.StatusGatewayTimeout)
+		f("GET", "/cluster/verify", admin.TimeoutDefault-time.Second, http.StatusOK)
+		f("GET", "/cluster/verify", admin.TimeoutDefault+time.Second, http.StatusGatewayTimeout)
+		f("POST", "/cluster/flush", admin.TimeoutMax-time.Second, http.StatusOK)
+		f("GET", "/cluster/verify?timeout=15m", admin.TimeoutMax-time.Second, http.StatusOK)
+		f("POST", "/cluster/flush?timeout=15m", admin.TimeoutMax+time.Second, http.StatusGatewayTimeout)
 		f("GET", "/cluster/verify?timeout=1s", 2*time.Second, http.StatusGatewayTimeout)
 	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/data"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/influx"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
@@ -250,7 +251,7 @@ func TestGoldenAdvancedAggregate(t *testing.T) {
 		"metric=a&match.host=a&match.host=b",
 		"metric=a&not.=x",
 		"metric=a&window=1h&window=2h",
-		"metric=a&" + strings.Repeat("metric=a&", MetricsMax),
+		"metric=a&" + strings.Repeat("metric=a&", data.MetricsMax),
 		tagsOf(metric.MatchersMax+1) + "metric=a",
 	} {
 		f(query)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
@@ -77,4 +78,60 @@ func (s *Server) getMetrics(x *response.Exchange, r *http.Request, _ map[string]
 	}
 	s.config.Metrics.ServeHTTP(x, r)
 	return nil
+}
+
+// appendHealth appends a node's health, with impeded_shards and problems only if there are any.
+func appendHealth(b []byte, h inbound.Health, now time.Time) []byte {
+	b = append(b, `{"status":`...)
+	b = response.AppendText(b, string(h.Status))
+	b = append(b, `,"message":`...)
+	b = response.AppendText(b, h.Message)
+	b = append(b, `,"node_id":`...)
+	b = response.AppendText(b, h.NodeID)
+	b = append(b, `,"role":`...)
+	b = response.AppendText(b, h.Role)
+	if h.Version != "" {
+		b = append(b, `,"version":`...)
+		b = response.AppendText(b, h.Version)
+	}
+	if h.Cluster != "" {
+		b = append(b, `,"cluster_id":`...)
+		b = response.AppendText(b, h.Cluster)
+	}
+	b = append(b, `,"shards":`...)
+	b = strconv.AppendInt(b, int64(h.Shards), 10)
+	b = append(b, `,"under_replicated":`...)
+	b = strconv.AppendInt(b, int64(h.UnderReplicated), 10)
+	if len(h.Impeded) > 0 {
+		b = append(b, `,"impeded_shards":[`...)
+		for i, id := range h.Impeded {
+			if i > 0 {
+				b = append(b, ',')
+			}
+			b = strconv.AppendUint(b, uint64(id), 10)
+		}
+		b = append(b, ']')
+	}
+	for i, p := range h.Problems {
+		if i == 0 {
+			b = append(b, `,"problems":[`...)
+		} else {
+			b = append(b, ',')
+		}
+		b = append(b, `{"code":`...)
+		b = response.AppendText(b, p.Code)
+		b = append(b, `,"message":`...)
+		b = response.AppendText(b, p.Message)
+		b = append(b, `,"since":"`...)
+		b = p.Since.UTC().AppendFormat(b, time.RFC3339)
+		b = append(b, `"}`...)
+	}
+	if len(h.Problems) > 0 {
+		b = append(b, ']')
+	}
+	if !now.IsZero() {
+		b = now.UTC().AppendFormat(append(b, `,"time":"`...), "2006-01-02T15:04:05.999999Z07:00")
+		b = append(b, '"')
+	}
+	return append(b, '}')
 }

@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/influx"
 )
 
 // BenchmarkPostLines sends a batch of 10,000 samples, ten per line, over a loopback connection. It includes all HTTP
@@ -26,7 +24,7 @@ func BenchmarkPostLines(b *testing.B) {
 	for name, body := range map[string]string{"plain": text.String(), "gzip": zipped(b, text.String())} {
 		b.Run(name, func(b *testing.B) {
 			rg := newRig(b, nil)
-			rg.influx.SetPorts(influx.Ports{Recorder: recorderFunc{record: reply}, Now: received.Time})
+			rg.replacePorts(b, func(p *Ports) { p.Recorder = recorderFunc{record: reply} })
 			server := httptest.NewServer(rg)
 			defer server.Close()
 			b.ReportAllocs()

@@ -35,6 +35,14 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const token = "a-token-that-must-not-be-logged"
 
+// Clients depend on these names.
+const (
+	headerLevel      = "X-RaftMetrics-Level"
+	headerNext       = "X-RaftMetrics-Next"
+	contentTypeArrow = "application/vnd.apache.arrow.stream"
+	contentTypeTar   = "application/x-tar"
+)
+
 // received is the time of receipt in these tests.
 const received = metric.Timestamp(1_722_513_600_000_000) // 2024-08-01T12:00:00Z
 
@@ -164,6 +172,16 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		tb.Fatal(err)
 	}
 	return rg
+}
+
+// replacePorts connects other use cases to a rig that is not serving.
+func (rg *rig) replacePorts(tb testing.TB, change func(*Ports)) {
+	tb.Helper()
+	ports := rg.ports
+	change(&ports)
+	if err := rg.SetPorts(ports); err != nil {
+		tb.Fatal(err)
+	}
 }
 
 // request returns an authorized request. headers are name, value pairs.

@@ -279,7 +279,8 @@ func FuzzQueryParameters(f *testing.F) {
 		f.Add(seed)
 	}
 	rg := newRig(f, nil)
-	rg.ports.Queries = aggregatorFunc{aggregate: aggregateOver(nil)} // a mock would call f inside the fuzz target
+	// a mock would call f inside the fuzz target
+	rg.replacePorts(f, func(p *Ports) { p.Queries = aggregatorFunc{aggregate: aggregateOver(nil)} })
 	f.Fuzz(func(t *testing.T, query string) {
 		r := request("GET", "/aggregate", "")
 		r.URL.RawQuery = query

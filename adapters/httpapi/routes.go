@@ -19,7 +19,7 @@ import (
 // routeNone is the route label of requests that match no route, and of writes to a wrong path.
 const routeNone = "none"
 
-// route builds the table of all routes.
+// route builds the table of all routes, from the server's own and those of the APIs.
 func (s *Server) route() {
 	s.routes = routes.Table{
 		"/":          {Methods: routes.Get(access.Anyone, s.getHome), Open: true, Quiet: true},
@@ -43,76 +43,13 @@ func (s *Server) route() {
 			Methods: routes.Get(access.Read, s.getHealth), Influx: s.influx.Health, Quiet: true, Probe: true,
 		},
 		"/metrics": {Methods: routes.Get(access.ReadAll, s.getMetrics).
-			Post(access.Write, s.needsPorts(s.postMetrics)), Quiet: true},
-		"/metrics/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getLatest)).
-			Delete(access.Admin, s.needsPorts(s.deleteMetric))},
-		"/aggregate": {Methods: routes.Get(access.Read, s.needsPorts(s.getAggregate))},
-		"/series":    {Methods: routes.Get(access.Read, s.needsPorts(s.getSeries))},
-		"/samples": {Methods: routes.Get(access.Read, s.needsPorts(s.getSamples)).
-			Post(access.Admin, s.needsPorts(s.postSamples)), Tabular: true},
-		"/sql": {Methods: routes.Get(access.Read, s.needsPorts(s.getSQL)).
-			Post(access.Read, s.needsPorts(s.postSQL)), Tabular: true},
-		"/import":     {Methods: routes.Post(access.Write, s.needsPorts(s.postImport))},
-		"/series/top": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeriesTop))},
-
-		"/queries":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getQueries))},
-		"/queries/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteQuery))},
-
-		"/senders":      {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getSeparations))},
-		"/senders/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteSeparation))},
-
-		"/rules": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFiles))},
-		"/rules/{name}": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleFile)).
-			Put(access.Admin, s.needsPorts(s.putRuleFile)).
-			Delete(access.Admin, s.needsPorts(s.deleteRuleFile))},
-		"/rules/{name}/groups":   {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRuleGroups))},
-		"/rules/{name}/edit":     {Methods: routes.Post(access.Admin, s.needsPorts(s.postRuleEdit))},
-		"/rules/{name}/evaluate": {Methods: routes.Post(access.Admin, s.needsPorts(s.postBackfill))},
-
-		"/dashboards": {Methods: routes.Get(access.Read, s.needsPorts(s.getDashboards)).
-			Post(access.Admin, s.needsPorts(s.postDashboard))},
-		"/dashboards/{name}": {Methods: routes.Get(access.Read, s.needsPorts(s.getDashboard)).
-			Put(access.Admin, s.needsPorts(s.putDashboard)).
-			Delete(access.Admin, s.needsPorts(s.deleteDashboard))},
+			Post(access.Write, s.needsPorts(s.data.PostMetrics)), Quiet: true},
 
 		"/debug/pprof/{profile}": {Methods: routes.Get(access.Admin, s.getProfile)},
-
-		"/tokens": {Methods: routes.Get(access.Admin, s.getTokens)},
-
-		"/alerts/notifications": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getNotifications))},
-
-		"/alerts/test": {Methods: routes.Post(access.Admin, s.needsPorts(s.postTestAlert))},
-
-		"/summary/alerts":  {Methods: routes.Get(access.Read, s.needsPorts(s.getAlertSummary))},
-		"/summary/targets": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getTargetSummary))},
-		"/summary/ingest":  {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getIngestSummary))},
-
-		"/cluster":            {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getCluster))},
-		"/cluster/nodes":      {Methods: routes.Post(access.Admin, s.needsPorts(s.postNode))},
-		"/cluster/nodes/{id}": {Methods: routes.Delete(access.Admin, s.needsPorts(s.deleteNode))},
-		"/cluster/key":        {Methods: routes.Post(access.Admin, s.needsPorts(s.postKey))},
-		"/cluster/rebalance":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postRebalance))},
-		"/cluster/upgrade":    {Methods: routes.Post(access.Admin, s.needsPorts(s.postUpgrade))},
-		"/cluster/retention": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getRetention)).
-			Put(access.Admin, s.needsPorts(s.putRetention))},
-		"/cluster/flush":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postFlush))},
-		"/cluster/backup": {Methods: routes.Get(access.Admin, s.needsPorts(s.getBackup))},
-		"/cluster/verify": {Methods: routes.Get(access.Admin, s.needsPorts(s.getVerify))},
-
-		"/cluster/backup/increment": {Methods: routes.Post(access.Admin, s.needsPorts(s.postIncrement))},
-
-		"/cluster/archive": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getArchive)).
-			Put(access.Admin, s.needsPorts(s.putArchive)).Delete(access.Admin, s.needsPorts(s.deleteArchive))},
-		"/cluster/archive/verify": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveVerify))},
-		"/cluster/archive/adopt":  {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveAdopt))},
-		"/cluster/archive/forget": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveForget))},
-		"/cluster/archive/detach": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveDetach))},
-		"/cluster/archive/reopen": {Methods: routes.Post(access.Admin, s.needsPorts(s.postArchiveReopen))},
-
-		"/cluster/retention/preview": {Methods: routes.Post(access.ReadAll, s.needsPorts(s.postPreview))},
-		"/cluster/retention/confirm": {Methods: routes.Get(access.ReadAll, s.needsPorts(s.getBacklog)).
-			Post(access.Admin, s.needsPorts(s.postConfirm))},
+		"/tokens":                {Methods: routes.Get(access.Admin, s.getTokens)},
 	}
+	maps.Copy(s.routes, s.data.Routes(s.needsPorts))
+	maps.Copy(s.routes, s.admin.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.influx.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.prometheus.Routes(s.needsPorts))
 	maps.Copy(s.routes, s.alertmanager.Routes(s.needsPorts))

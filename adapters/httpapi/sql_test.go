@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/data"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -55,7 +56,7 @@ func TestGoldenSQL(t *testing.T) {
 	f("/sql", `{"parameters":{"a":1}}`)
 	f("/sql", `{"statement":"SELECT 1"} {}`)
 	f("/sql?param=1", `{"statement":"SELECT $1"}`)
-	f("/sql", `{"statement":"`+strings.Repeat("-", SQLBodyBytesMax))
+	f("/sql", `{"statement":"`+strings.Repeat("-", data.SQLBodyBytesMax))
 	f("/sql", text, "Content-Encoding", "gzip")
 	get := func(target string, headers ...string) {
 		r := request("GET", target, "", headers...)

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -17,7 +16,6 @@ import (
 	"go.uber.org/mock/gomock"
 	"pgregory.net/rapid"
 
-	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -131,16 +129,6 @@ func TestEveryResponseIsJSON(t *testing.T) {
 			rapid.SampledFrom([]string{"", "&metric=a"}).Draw(r, "more")
 		check(r, query)
 	})
-}
-
-func TestNonFiniteNumbersAreRejected(t *testing.T) {
-	for _, v := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
-		text := response.Encoder{}
-		writeValues(&text, []aggregate.Value{{Aggregation: aggregate.Avg, Number: v}})
-		if !errors.Is(text.Err, errNotFinite) {
-			t.Errorf("%v: %v, want %v", v, text.Err, errNotFinite)
-		}
-	}
 }
 
 // TestTruncatedResponseIsDetectable fails a response after it has started. The client must not mistake it for a

@@ -27,6 +27,13 @@ func (rg *rig) exhaustBodyBudget(tb testing.TB, when string) (release func()) {
 	return s.Close
 }
 
+// limitBodies gives writes a smaller budget than Config allows.
+func (rg *rig) limitBodies(tb testing.TB, bytesMax int64) {
+	tb.Helper()
+	rg.bodies = admission.NewBodies(bytesMax, nil)
+	rg.replacePorts(tb, func(*Ports) {}) // passes the budget on
+}
+
 // upload announces a body of the given length and sends text.
 func (s *served) upload(t *testing.T, announced int, text string) net.Conn {
 	t.Helper()
@@ -60,7 +67,7 @@ func TestStalledUploadsAreEvictedForMemory(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.acceptWrites()
-		s.bodies = admission.NewBodies(2*bodyBytes, nil)
+		s.limitBodies(t, 2*bodyBytes)
 		long := strings.Repeat(" ", bodyBytes-1)
 		first := s.upload(t, bodyBytes, long)
 		defer closeNow(t, first)
@@ -121,7 +128,7 @@ func TestConcurrentUploadsDoNotDeadlock(t *testing.T) {
 	serve(t, nil, func(t *testing.T, s *served) {
 		t.Helper()
 		s.acceptWrites()
-		s.bodies = admission.NewBodies(fit*bodyBytes, nil)
+		s.limitBodies(t, fit*bodyBytes)
 		body := oneSample + strings.Repeat(" ", bodyBytes-len(oneSample))
 		statuses := make(chan int, uploads)
 		for range uploads {

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/alertmanager"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/data"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
 	"github.com/raftmetrics/raftmetrics/adapters/parquet"
 	"github.com/raftmetrics/raftmetrics/adapters/promql"
@@ -142,7 +143,7 @@ var queryLimits = []limit{
 	{"a statement in SQL", ByteSize(statement.TextBytesMax), errArgument},
 	{"parameters of a statement", statement.ParametersMax, errArgument},
 	{"their values in total", ByteSize(statement.ParameterBytesMax), errArgument},
-	{"a statement with its parameters in JSON", ByteSize(httpapi.SQLBodyBytesMax), errArgument},
+	{"a statement with its parameters in JSON", ByteSize(data.SQLBodyBytesMax), errArgument},
 	{"a row of a result over the PostgreSQL protocol", ByteSize(sqlrows.RowBytesMax), sqlrows.ErrRowTooLarge},
 	{"arguments of a call of aggregate(), as a query string", ByteSize(wire.QueryBytesMax), wire.ErrQueryTooLong},
 	{"values that WHERE compares the tags of a table with", ByteSize(wire.FieldsBytesMax), wire.ErrFieldsTooLong},
@@ -159,7 +160,7 @@ var queryLimits = []limit{
 		process.ResidentFactor * statementMemoryMax,
 	), statement.ErrTooLarge},
 	{"states of all patterns of a PromQL query, beyond one for each byte", promql.StatesMax, promql.ErrTooManyStates},
-	{"metrics of a query", httpapi.MetricsMax, errArgument},
+	{"metrics of a query", data.MetricsMax, errArgument},
 	{"functions of a query", aggregate.AggregationsMax, errArgument},
 	{"tag conditions of a query", metric.MatchersMax, errArgument},
 	{"operators in the patterns of a query; a Unicode class counts as many", metric.PatternOperatorsMax, errArgument},

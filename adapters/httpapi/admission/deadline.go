@@ -11,6 +11,9 @@ import (
 // RecordTimeoutMax is how long a small write may take once its body is read.
 const RecordTimeoutMax = 4 * time.Second
 
+// WriteMargin is the part of a connection's write timeout that covers reading the body and sending the response.
+const WriteMargin = ReadTimeoutMax + 15*time.Second
+
 // RecordTimeout returns how long a write of so many samples may take once its body is read.
 func RecordTimeout(samples int) time.Duration {
 	if samples < inbound.LargeWriteSamples {

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/routes"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/writing"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -19,19 +20,17 @@ import (
 type Config struct {
 	Bodies *admission.Bodies
 	Series *seriescache.Index // may be nil
-	// Recorded is called with the number of samples that a write stored, and Skipped with the number of string fields
-	// that it skipped.
-	Recorded func(samples int)
-	Skipped  func(fields int)
+	// Skipped is called with the number of string fields that a write skipped.
+	Skipped func(fields int)
 	// IsReady reports what /readyz does.
 	IsReady func(context.Context) bool
 }
 
 // Ports are the use cases behind the API.
 type Ports struct {
-	Recorder inbound.Recorder
-	Senders  inbound.Senders
-	Now      func() time.Time
+	Writer  *writing.Writer
+	Senders inbound.Senders
+	Now     func() time.Time
 }
 
 // API serves the requests of InfluxDB clients.

@@ -2,7 +2,9 @@ package influx
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -12,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/params"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/writing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/write"
@@ -68,17 +71,13 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	stored := 0
 	if len(req.Observations) > 0 {
-		ctx, cancel := admission.Bounded(r, timeout, admission.RecordTimeout(len(req.Observations)))
-		defer cancel()
-		if err := a.ports.Senders.TagDatabase(ctx, databaseOf(p), req.Observations); err != nil {
-			return err
-		}
-		reply, err := a.ports.Recorder.Record(ctx, req)
+		reply, err := a.ports.Writer.Record(r, req, writing.Options{Timeout: timeout}, func(ctx context.Context) error {
+			return a.ports.Senders.TagDatabase(ctx, databaseOf(p), req.Observations)
+		})
 		if err != nil {
 			return err
 		}
 		stored = reply.Stored
-		a.config.Recorded(stored)
 	}
 	if skipped.Fields > 0 {
 		a.config.Skipped(skipped.Fields)
@@ -133,17 +132,19 @@ func (a *API) readLines(
 	}
 	hashPrefix := "line protocol\x00" + options.Precision.String() + "\x00" +
 		strconv.FormatBool(options.RejectStrings) + "\x00"
-	b, err := a.config.Bodies.OpenBody(x, r, req.Idempotency != nil, hashPrefix)
+	var bad error
+	release, err := a.ports.Writer.Decode(x, r, req.Idempotency, hashPrefix, func(body io.Reader) error {
+		req.Observations, skipped, bad = decoder.Decode(body, options)
+		if errors.Is(bad, lineprotocol.ErrBadLines) {
+			return nil
+		}
+		return bad
+	})
 	if err != nil {
 		return req, skipped, err
 	}
-	defer b.Close()
+	defer release()
 	req.Rule = write.Overwrite
-	var bad error
-	req.Observations, skipped, bad = decoder.Decode(b, options)
-	if bad != nil && !errors.Is(bad, lineprotocol.ErrBadLines) {
-		return req, skipped, admission.ReadFault(bad)
-	}
 	now := metric.Timestamp(a.ports.Now().UnixMicro())
 	if !options.Assumed {
 		if err := options.Precision.Check(req.Observations, now); err != nil {
@@ -155,9 +156,6 @@ func (a *API) readLines(
 		if req.Observations, err = decoder.KeepCollisions(now); err != nil {
 			return req, skipped, err
 		}
-	}
-	if req.Idempotency != nil {
-		req.Idempotency.Digest = b.Digest()
 	}
 	return req, skipped, bad
 }

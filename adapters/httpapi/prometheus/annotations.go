@@ -26,7 +26,7 @@ func (a *API) annotations(x *response.Exchange, r *http.Request, p params.Params
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.BeginRead(x, r, p, need)
+	ctx, end, err := a.ports.Reads.Begin(x, r, p, need)
 	if err != nil {
 		return err
 	}

@@ -156,7 +156,7 @@ func (a *API) exec(x *response.Exchange, r *http.Request, p params.Params, q pro
 	if q.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.BeginRead(x, r, p, q.Requirement)
+	ctx, end, err := a.ports.Reads.Begin(x, r, p, q.Requirement)
 	if err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func (a *API) list(
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.BeginRead(x, r, p, n.Requirement)
+	ctx, end, err := a.ports.Reads.Begin(x, r, p, n.Requirement)
 	if err != nil {
 		return err
 	}

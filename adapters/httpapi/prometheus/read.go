@@ -27,7 +27,7 @@ func (a *API) withReader(
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.BeginRead(x, r, p, requirement)
+	ctx, end, err := a.ports.Reads.Begin(x, r, p, requirement)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (a *API) tsdb(x *response.Exchange, r *http.Request, _ map[string]string) (
 	if err != nil {
 		return err
 	}
-	ctx, end, err := a.ports.BeginRead(x, r, p, requirement)
+	ctx, end, err := a.ports.Reads.Begin(x, r, p, requirement)
 	if err != nil {
 		return err
 	}

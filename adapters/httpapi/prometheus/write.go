@@ -13,8 +13,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/remotewrite"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/admission"
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi/response"
+	"github.com/raftmetrics/raftmetrics/adapters/httpapi/writing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -58,10 +58,9 @@ func (a *API) postWrite(x *response.Exchange, r *http.Request, _ map[string]stri
 		return err
 	}
 	defer b.Close()
-	w.batch.Begin(a.ports.Now(), storable(x), a.recordFor(r))
-	err = w.decoder.Decode(version, w.plain)
-	stored := a.reportStored(w.batch)
+	err = a.ports.Writer.RecordBatch(x, r, w.batch, func() error { return w.decoder.Decode(version, w.plain) })
 	if version == remotewrite.Version2 {
+		stored := w.batch.Stored()
 		x.Header().Set("X-Prometheus-Remote-Write-Samples-Written", strconv.Itoa(stored[appender.Number]))
 		x.Header().Set("X-Prometheus-Remote-Write-Histograms-Written", strconv.Itoa(stored[appender.Histogram]))
 		x.Header().Set("X-Prometheus-Remote-Write-Exemplars-Written", strconv.Itoa(stored[appender.Exemplar]))
@@ -88,7 +87,8 @@ func (a *API) DecodeWrite(
 		return err
 	}
 	defer b.Close()
-	w.batch.Begin(a.ports.Now(), storable(x), func(req inbound.RecordRequest) (inbound.RecordReply, error) {
+	writable := x.Caller.Permission().Writes
+	w.batch.Begin(a.ports.Now(), writable, func(req inbound.RecordRequest) (inbound.RecordReply, error) {
 		return inbound.RecordReply{}, record(req)
 	})
 	err = w.decoder.Decode(remotewrite.Version1, w.plain)
@@ -115,26 +115,6 @@ func (a *API) openWrite(x *response.Exchange, r *http.Request, w *write) (*admis
 	return b, nil
 }
 
-// storable returns the series that the caller may store.
-func storable(x *response.Exchange) metric.Part { return x.Caller.Permission().Writes }
-
-// recordFor returns the function that stores the samples of a request. Each part of a large request gets the full write
-// timeout.
-func (a *API) recordFor(r *http.Request) func(inbound.RecordRequest) (inbound.RecordReply, error) {
-	return func(req inbound.RecordRequest) (inbound.RecordReply, error) {
-		ctx, cancel := admission.Bounded(r, 0, admission.RecordTimeout(len(req.Observations)))
-		defer cancel()
-		return a.ports.Recorder.Record(ctx, req)
-	}
-}
-
-// reportStored notifies the observer of the samples that a request stored, and returns the counts.
-func (a *API) reportStored(b *appender.Batch) appender.Counts {
-	stored := b.Stored()
-	a.config.Recorded(stored[appender.Number] + stored[appender.Histogram])
-	return stored
-}
-
 // rejectionOf returns an error if some samples of a request can never be stored, and nil otherwise.
 func rejectionOf(b *appender.Batch) *fault.Error {
 	counts, why := b.Rejected()
@@ -153,11 +133,8 @@ func rejectionOf(b *appender.Batch) *fault.Error {
 
 // read reads and decompresses a body.
 func (w *write) read(b *admission.Body, length int64) error {
-	if length > 0 {
-		w.sent.Grow(int(min(length, admission.ReserveStepBytes)) + bytes.MinRead)
-	}
-	if _, err := w.sent.ReadFrom(b); err != nil {
-		return admission.ReadFault(err)
+	if err := writing.ReadAll(&w.sent, b, length); err != nil {
+		return err
 	}
 	size, err := s2.DecodedLen(w.sent.Bytes())
 	switch {
