@@ -96,7 +96,7 @@ var errNoQuorum = fault.New(fault.Unavailable, "no_quorum", "a shard has no quor
 func TestAggregationsFallBackToScans(t *testing.T) {
 	const text = `SELECT time_bucket('4s', time) AS t, count(*), avg(value)::DOUBLE / 1e1, arg_min(value, time) AS first
 		FROM public.cpu WHERE public.cpu.time > '1970-01-01' AND value <> 5 GROUP BY ALL ORDER BY t`
-	const want = `t,count_star(),"(CAST(avg(""value"") AS DOUBLE) / 10.0)",first
+	const want = `t,count_star(),"(CAST(avg(""value"") AS DOUBLE) / CAST(10.0 AS DOUBLE))",first
 1970-01-01T00:00:00.000000Z,4,0.25,2.0
 1970-01-01T00:00:04.000000Z,2,0.4,4.0
 1970-01-01T00:00:08.000000Z,2,0.6,6.0
