@@ -124,12 +124,12 @@ func TestInternalCallersHaveTheirOwnPermission(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	restricted := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA, Writes: teamA})
 	withMember(t, func(m *member, series metric.Series) {
 		o, err := metric.NewObservation(series, 2)
 		if err != nil {
 			t.Error(err)
 		}
+		restricted := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA, Writes: teamA})
 		for _, ctx := range []context.Context{t.Context(), restricted} {
 			for name, r := range map[string]inbound.Recorder{"own": m.ownRecorder(), "scrape": m.scrapeRecorder()} {
 				reply, err := r.Record(ctx, inbound.RecordRequest{Observations: []metric.Observation{o}})

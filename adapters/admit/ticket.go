@@ -216,8 +216,7 @@ func (t *Ticket) Close() {
 }
 
 // stopwatch returns a function that reports the time since now.
-//
-//nolint:forbidigo // The durations shorten the runtime's timers, so they must come from the same clock.
+// The durations shorten the runtime's timers, so they must come from the same clock.
 func stopwatch() (elapsed func() time.Duration) {
 	began := time.Now()
 	return func() time.Duration { return time.Since(began) }
