@@ -21,8 +21,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
-// TestQuotesOfEarlierReleases checks compatibility with releases that took the quotes in CONFIG_FILE as part of the
-// value.
+// TestQuotesOfEarlierReleases opens the data of releases that took the quotes in CONFIG_FILE as part of the value. They
+// are no part of a token.
 func TestQuotesOfEarlierReleases(t *testing.T) {
 	folder := t.TempDir()
 	t.Chdir(folder)
@@ -37,9 +37,9 @@ func TestQuotesOfEarlierReleases(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, token := range []string{`s3cret-token`, `"s3cret-token"`} {
-			if _, known := n.tokens.Find(token, time.Now); !known {
-				t.Errorf("the token %s is rejected", token)
+		for token, want := range map[string]bool{`s3cret-token`: true, `"s3cret-token"`: false} {
+			if _, known := n.tokens.Find(token, time.Now); known != want {
+				t.Errorf("the token %s is known: %t, want %t", token, known, want)
 			}
 		}
 		if err := n.close.run(); err != nil {
