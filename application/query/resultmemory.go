@@ -169,6 +169,8 @@ func (s *reservation) Take(bytes int64) error {
 
 // awaitTake repeats take, which has failed with err, until it succeeds, another query becomes the waiter, or the time
 // is over. The lock is held, except during the waits.
+//
+//nolint:forbidigo // These waits are for other goroutines, and use the same clock as the contexts of their queries.
 func (s *reservation) awaitTake(bytes int64, err error) error {
 	mu := &s.pool.mu
 	mu.waiter = s
