@@ -1,6 +1,8 @@
 package config
 
 import (
+	"math"
+
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/httpapi"
@@ -43,4 +45,10 @@ func (c Config) ConnectionsMax(logger zerolog.Logger) (int, error) {
 				"idle ones are closed for new ones")
 	}
 	return connections, err
+}
+
+// CacheFilesMax returns how many files the query cache may keep open: a quarter of what connections leave.
+func (c Config) CacheFilesMax() (int, error) {
+	files, err := system.OpenFilesMax()
+	return max(1, (int(min(files, math.MaxInt32))-idleFiles-c.Shards)/8), err
 }

@@ -130,8 +130,7 @@ func (s *Store) usableShards(ids []shard.ID) ([]read.Shard, error) {
 // CacheUse returns the hits and misses of the cache, and its size.
 func (s *Store) CacheUse() (hits, misses uint64, bytes int64) {
 	hits, misses, bytes = s.reader.CacheUse()
-	recent, _, _ := s.recentBytes(nil)
-	return hits, misses, bytes + recent
+	return hits, misses, bytes + s.recentUsage(nil).memoryBytes
 }
 
 // CacheReuses returns how often the read of a selector in a shard has reused an earlier result.

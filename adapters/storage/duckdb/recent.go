@@ -45,30 +45,41 @@ func (s *Store) setRecent(r *replica, recent *cache.Recent) {
 	s.spill.RemoveOthers(r.id, recent.Files()...)
 }
 
-// recentBytes returns the memory and the disk space used by the recent chunks of all open shards except but, and the
-// number of those shards.
-func (s *Store) recentBytes(but *replica) (memory, disk, shards int64) {
+// recentUsage is what the recent chunks of some shards use.
+type recentUsage struct{ shards, memoryBytes, diskBytes, files int64 }
+
+// recentUsage returns that of all open shards except but.
+func (s *Store) recentUsage(but *replica) (u recentUsage) {
 	for _, r := range s.open() {
-		if r != but {
-			recent := r.Recent()
-			memory, disk, shards = memory+recent.MemoryBytes(), disk+recent.DiskBytes(), shards+1
+		if r == but {
+			continue
 		}
+		recent := r.Recent()
+		u.shards++
+		u.memoryBytes += recent.MemoryBytes()
+		u.diskBytes += recent.DiskBytes()
+		u.files += int64(len(recent.Files()))
 	}
-	return memory, disk, shards
+	return u
 }
 
 // recentLimits returns the space available for the recent chunks of r, assuming that at least the given number of
 // shards share it.
 func (s *Store) recentLimits(r *replica, shards int64) cache.Limits {
+	others := s.recentUsage(r)
+	shards = max(shards, others.shards+1)
+	share := func(all, used int64) int64 { return max(0, min(all/shards, all-used)) }
 	memory := s.options.CacheBytesMax / recentDivisor
-	disk := spillFactor * memory
-	memoryUsed, diskUsed, others := s.recentBytes(r)
-	shards = max(shards, others+1)
-	return cache.Limits{
+	limits := cache.Limits{
 		Shard: r.id, Folder: s.spill, Cutoffs: *r.cutoffs.Load(),
-		MemoryBytes: min(memory/shards, memory-memoryUsed),
-		DiskBytes:   max(0, min(disk/shards, disk-diskUsed, r.Recent().DiskBytes()+min(disk, s.spill.Room()/shards))),
+		MemoryBytes: share(memory, others.memoryBytes),
+		Files:       int(share(int64(s.options.CacheFilesMax), others.files)),
 	}
+	if limits.Files > 0 {
+		disk := share(spillFactor*memory, others.diskBytes)
+		limits.DiskBytes = min(disk, r.Recent().DiskBytes()+min(disk, s.spill.Room()/shards))
+	}
+	return limits
 }
 
 // loadRecent copies the newest chunks of the file of r, up to the given generation. Queries for them then need no SQL

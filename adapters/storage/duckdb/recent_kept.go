@@ -32,7 +32,7 @@ func (s *Store) openSpill() (*spill.Folder, error) {
 			if err != nil {
 				return ""
 			}
-			return fmt.Sprintln(o.Cluster, o.CacheBytesMax, stamp)
+			return fmt.Sprintln(o.Cluster, o.CacheBytesMax, o.CacheFilesMax, stamp)
 		},
 	})
 }

@@ -109,6 +109,20 @@ func TestSpilledChunksNeedNoStatement(t *testing.T) {
 	s.expect(days-5, 2*daySamples, true)
 }
 
+func TestSpilledChunksKeepFewFilesOpen(t *testing.T) {
+	t.Parallel()
+	const days, filesMax = 6, 8
+	s := newSpillingShard(t, duckdb.Options{CacheFilesMax: filesMax * spillShards}, days)
+	for range 2 {
+		if files := len(s.spilled()); files == 0 || files > filesMax {
+			t.Errorf("%d files, want 1 to %d", files, filesMax)
+		}
+		s.expect(days-2, daySamples, true)
+		s.expect(0, daySamples, false)
+		s.restart()
+	}
+}
+
 func TestManyFlushesKeepTheRecentChunks(t *testing.T) {
 	t.Parallel()
 	const flushes, samples = 70, 10

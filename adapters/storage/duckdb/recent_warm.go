@@ -53,8 +53,8 @@ func (s *Store) warmRecent(ctx context.Context, r *replica) {
 	limits := s.recentLimits(r, shardsExpected)
 	old = old.Unspilled(limits)
 	s.setRecent(r, old)
-	if old.DiskBytes() > limits.DiskBytes/2 { // A stop has kept them, and a reload would add little.
-		return
+	if old.DiskBytes() > limits.DiskBytes/2 || len(old.Files()) > limits.Files/2 {
+		return // A stop has kept them, and a reload would add little.
 	}
 	budget := limits.MemoryBytes + limits.DiskBytes
 	limits.FromMax = old.From

@@ -28,6 +28,7 @@ type Limits struct {
 	Shard                  shard.ID
 	Folder                 *spill.Folder
 	MemoryBytes, DiskBytes int64
+	Files                  int
 	// FromMax is the latest time from which a Recent is still wanted.
 	FromMax int64
 	// Cutoffs must be durable. No file has samples before them.
@@ -111,7 +112,7 @@ func (r *Recent) Spilled(limits Limits) *Recent {
 		if !e.spillOldest() {
 			e.dropOldest()
 		}
-		for e.DiskBytes() > limits.DiskBytes {
+		for e.hasTooManyFiles() {
 			e.dropOldest()
 		}
 	}
@@ -150,7 +151,7 @@ func (e *editor) fit() error {
 	}
 	for e.From <= e.limits.FromMax {
 		switch {
-		case e.DiskBytes() > e.limits.DiskBytes || len(e.files) > segmentsMax:
+		case e.hasTooManyFiles():
 			e.dropOldest()
 		case e.MemoryBytes() <= e.limits.MemoryBytes:
 			return nil
@@ -161,6 +162,10 @@ func (e *editor) fit() error {
 		}
 	}
 	return errFull
+}
+
+func (e *editor) hasTooManyFiles() bool {
+	return e.DiskBytes() > e.limits.DiskBytes || len(e.files) > min(e.limits.Files, segmentsMax)
 }
 
 // mergeSmall replaces at least two segments by one. It leaves alone the old ones that are half full.
