@@ -44,7 +44,7 @@ const DevelopmentToken = "local-dev-token-123" //nolint:gosec // not a secret: t
 
 // IsPublic reports whether the token is or was documented, and therefore not secret.
 func IsPublic(token string) bool {
-	return token == DevelopmentToken || token == "raftmetrics-dev-token"
+	return token == DevelopmentToken || token == "raftmetrics-dev-token" //nolint:gosec // both are public
 }
 
 // Caller is the sender of a request, identified by its token. The zero Caller has no token.

@@ -20,8 +20,8 @@ const (
 	shareCustomers = 1000
 	shareEndpoints = 5
 	shareDays      = 30
-	// A round of a query lasts at least shareRoundMin, since the kernel counts CPU time coarsely.
-	shareRoundMin = 300 * time.Millisecond
+	// A round of a query lasts at least shortestShareRound, since the kernel counts CPU time coarsely.
+	shortestShareRound = 300 * time.Millisecond
 )
 
 // calls are a month of requests, in 10,000 series.
@@ -145,20 +145,21 @@ func (q shareQuery) compare(ctx context.Context, runners []shareRunner, rounds, 
 			}
 		}
 	}
-	line := fmt.Sprintf("%9d events  %-15s", events, q.name)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%9d events  %-15s", events, q.name)
 	for i, r := range runners {
 		if slices.Sort(times[i]); len(times[i]) > 0 {
-			line += fmt.Sprintf("  %s %.1f ms %d MiB;", r.name, times[i][rounds/2].Seconds()*1000, peaks[i]>>20)
+			fmt.Fprintf(&line, "  %s %.1f ms %d MiB;", r.name, times[i][rounds/2].Seconds()*1000, peaks[i]>>20)
 		}
 	}
-	_, err := fmt.Fprintln(out, line)
+	_, err := fmt.Fprintln(out, line.String())
 	return err
 }
 
 // round returns the mean CPU time of some runs, whose results it checks.
 func (q shareQuery) round(ctx context.Context, r shareRunner) (time.Duration, error) {
 	before, runs := r.cpu(), 0
-	for began := time.Now(); runs == 0 || time.Since(began) < shareRoundMin; runs++ {
+	for began := time.Now(); runs == 0 || time.Since(began) < shortestShareRound; runs++ {
 		got, err := r.run(ctx, q)
 		if err != nil {
 			return 0, err

@@ -222,11 +222,11 @@ func (q shareQuery) fraction(group string, calls []call) (part, whole float64) {
 			continue
 		}
 		part += weight
-		var combination string
+		var values []string
 		for _, key := range q.of {
-			combination += c.tags[key] + "/"
+			values = append(values, c.tags[key])
 		}
-		if strings.Trim(combination, "/") != "" {
+		if combination := strings.Join(values, "/"); strings.Trim(combination, "/") != "" {
 			distinct[combination] = true
 		}
 	}

@@ -86,7 +86,7 @@ func (r shareReader) sql(q shareQuery) shareValues {
 			conditions = append(conditions, pair[1])
 			continue
 		}
-		statement += fmt.Sprintf(", %q := '%s'", strings.Replace(pair[0], "window", "every", 1), pair[1])
+		statement = fmt.Sprintf("%s, %q := '%s'", statement, strings.Replace(pair[0], "window", "every", 1), pair[1])
 	}
 	if conditions != nil {
 		statement += `, "where" := ['` + strings.Join(conditions, "', '") + "']"
@@ -147,9 +147,9 @@ func (r shareReader) promQL(q shareQuery) shareValues {
 	selector, arguments := "calls", ""
 	for _, pair := range q.parameters()[1:] {
 		if key, excludes := strings.CutPrefix(pair[0], "not."); excludes {
-			selector += fmt.Sprintf("{%s!=%q}", key, pair[1])
+			selector = fmt.Sprintf("%s{%s!=%q}", selector, key, pair[1])
 		} else if pair[0] != "window" {
-			arguments += fmt.Sprintf(`, "%s=%s"`, pair[0], pair[1])
+			arguments = fmt.Sprintf(`%s, "%s=%s"`, arguments, pair[0], pair[1])
 		}
 	}
 	selector += fmt.Sprintf("[%dms]", width.Milliseconds())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -100,16 +101,17 @@ func (s *site) archiveAWeek() {
 	must(s.t, post(ctx, control, "/write?precision=s", lines.String(), "text/plain"))
 	settings := fmt.Sprintf(`{"url":%q,"after":"2d","keep_local":"3d","start":true}`, s.t.TempDir())
 	must(s.t, metaRequest{method: http.MethodPut, path: "/cluster/archive", body: settings}.send(ctx, control, 0))
-	s.await(func(context.Context) error {
-		if status := s.machines[0].get("/cluster/archive"); !strings.Contains(status, `"dropped_before":"`) {
-			return fmt.Errorf("no day is dropped yet: %s", status)
+	s.await(func(ctx context.Context) error {
+		status, err := control.Do(ctx, http.MethodGet, "/cluster/archive", "")
+		if err == nil && !strings.Contains(status.Body, `"dropped_before":"`) {
+			return fmt.Errorf("no day is dropped yet: %s", status.Body)
 		}
-		return nil
+		return err
 	})
 }
 
 func (r metaRequest) send(ctx context.Context, to *node.Client, number int) error {
-	numbered := strings.NewReplacer("#", fmt.Sprint(number))
+	numbered := strings.NewReplacer("#", strconv.Itoa(number))
 	response, err := to.Do(ctx, r.method, numbered.Replace(r.path), numbered.Replace(r.body), "Content-Type", "")
 	if err == nil && response.Status >= http.StatusMultipleChoices {
 		return &node.StatusError{Response: response, Request: r.method + " " + r.path}

@@ -48,7 +48,7 @@ func (w *world) damageChunks() error {
 	if err != nil { // The node has just removed it.
 		return errSkip
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	content, err := io.ReadAll(file)
 	if err != nil || len(content) == 0 {
 		return errSkip

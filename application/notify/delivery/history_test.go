@@ -111,7 +111,7 @@ func TestRepeatedFailuresAreOneEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, began := &world{t: t}, time.Now()
 		h := w.start("a")
-		for _, step := range strings.Fields("A:500 B:500 A:500 A:500 A:timeout A: A: A:500") {
+		for step := range strings.FieldsSeq("A:500 B:500 A:500 A:500 A:timeout A: A: A:500") {
 			name, cause, _ := strings.Cut(step, ":")
 			result := notification.ResultFailed
 			if cause == "" {
@@ -122,11 +122,12 @@ func TestRepeatedFailuresAreOneEntry(t *testing.T) {
 		}
 		f := func(alert string, limit int, want string) {
 			t.Helper()
-			reply, got := w.read(began, time.Now(), alert, limit), ""
+			reply := w.read(began, time.Now(), alert, limit)
+			var entries strings.Builder
 			for _, e := range reply.Entries {
-				got += fmt.Sprintf("%s:%s×%d ", e.Alerts[0].Labels["alertname"], e.Cause, e.Attempts)
+				fmt.Fprintf(&entries, "%s:%s×%d ", e.Alerts[0].Labels["alertname"], e.Cause, e.Attempts)
 			}
-			if got += strconv.FormatBool(reply.Truncated); got != want {
+			if got := entries.String() + strconv.FormatBool(reply.Truncated); got != want {
 				t.Errorf("history of %q, at most %d: %s, want %s", alert, limit, got, want)
 			}
 		}

@@ -54,7 +54,7 @@ func (a SentAlert) size() int {
 }
 
 // Size estimates the bytes of o.
-func (o *Attempt) Size() int {
+func (o Attempt) Size() int {
 	size := len(o.Node) + len(o.Receiver) + len(o.Integration) + len(o.Cause) + 4*overheadBytes
 	for _, a := range o.Alerts {
 		size += a.size()
@@ -82,7 +82,7 @@ func (o Attempt) Bounded() Attempt {
 }
 
 // HasAlert reports whether o lists an alert of this name.
-func (o *Attempt) HasAlert(name string) bool {
+func (o Attempt) HasAlert(name string) bool {
 	return slices.ContainsFunc(o.Alerts, func(a SentAlert) bool { return a.name() == name })
 }
 
