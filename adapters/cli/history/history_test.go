@@ -228,7 +228,10 @@ func TestImportReportsIgnoredFlags(t *testing.T) {
 	directory := dataDirectory(t)
 	f(directory, "--metric long --tag a=b", "--metric is ignored")
 	f(directory, "--tag host", "--tag host is ignored")
-	f(directory, "--from 1970-01-01T03:00 --to 1970-01-01T02:30", "--from is after --to")
+	reversed := []string{"--from", "1970-01-01T03:00", "--to", "1970-01-01T02:30", directory, "--dry-run"}
+	if code, out, _ := new(receiver).run(t, reversed...); code != 2 || !strings.Contains(out, "is after --to") {
+		t.Errorf("a reversed range: exit code %d\n%s", code, out)
+	}
 	f(file("m,a=b value=1 1700000000\n"), "--precision s --metric m", "--metric is ignored")
 	f(file("time,v\n2025-01-01,1\n"), "--precision s --metric m --value v", "--precision is ignored")
 	f(file(`{"metric_name":"m","value":1}`), "--time-zone UTC --value v", "--value is ignored")

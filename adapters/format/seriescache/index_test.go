@@ -148,13 +148,18 @@ func TestFullIndexKeepsItsSeriesUntilTheyAreIdle(t *testing.T) {
 func TestIndexOmitsWhatMustBeParsed(t *testing.T) {
 	x := NewIndex(1 << 20)
 	r := x.NewResolver(keyFormat, keyParser{})
-	omitted := []string{metric.AlertStateName, strings.Repeat("x", 300), "m{a=\"\x01\"}"}
-	for _, key := range append(omitted, "up") {
+	extended := []string{strings.Repeat("x", 300), "m{a=\"\x01\"}"}
+	for _, key := range append(extended, metric.AlertStateName, "up") {
 		offer(t, r, key, 1)
 	}
 	r.Add([]byte("unrecorded"), nil, series(t, "unrecorded").Attach(&inbound.SeriesMemo{}))
 	r.Reset()
-	for _, key := range append(omitted, "unrecorded", "") {
+	for _, key := range extended {
+		if s, ok := r.Find([]byte(key), nil); !ok || !s.IsExtended() {
+			t.Errorf("%q was not found as an extended series", key)
+		}
+	}
+	for _, key := range []string{metric.AlertStateName, "unrecorded", ""} {
 		if _, ok := r.Find([]byte(key), nil); ok {
 			t.Errorf("%q was found", key)
 		}
