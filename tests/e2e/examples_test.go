@@ -20,7 +20,7 @@ import (
 // TestExamples runs the documentation's examples in a terminal, in order, and compares their output with the documented
 // output.
 func TestExamples(t *testing.T) {
-	t.Run("README", func(t *testing.T) { typeExamples(t, "README.md", 7) })
+	t.Run("README", func(t *testing.T) { typeExamples(t, "README.md", 6) })
 	t.Run("API", func(t *testing.T) { typeExamples(t, "docs/api.md", 30) })
 	t.Run("Events", func(t *testing.T) { typeExamples(t, "docs/events.md", 10) })
 	t.Run("Recipes", func(t *testing.T) { typeExamples(t, "docs/recipes.md", 50) })
