@@ -83,11 +83,6 @@ chosen() {
 	arguments=$(go run ./tests/choose "$1" $(packages "${@:2}")) && go_test -p 3 -parallel 4 -timeout 30m $arguments
 }
 
-# The comparison with a real Prometheus.
-differential() {
-	make bin/prometheus && go_test -timeout 30m -v ./tests/differential -reference "$PWD/bin/prometheus"
-}
-
 # Most of the race detector's time goes into compiling everything again, which is faster without debug information, and
 # without optimizing the Kubernetes client.
 race_flags=(-race -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -N -l')
@@ -99,17 +94,6 @@ with_release() {
 		step "$@"
 	else
 		skip "$1" "this clone lacks the last release: git fetch --unshallow gets it"
-	fi
-}
-
-# containers COMMAND... is a step that needs a container engine.
-containers() {
-	if docker version >/dev/null 2>&1; then
-		need mmdebstrap mmdebstrap # for base images where none can be pulled
-		install_missing
-		step "containers" "$@"
-	else
-		skip "containers" "no container engine responds"
 	fi
 }
 
@@ -158,7 +142,6 @@ need openssl openssl # for those, too
 need jq jq # for those, too
 need promtool prometheus # for the alerts in deploy
 need chromium chromium # for tests/console
-need qemu-aarch64 qemu-user # for arm64
 need ip iproute2 # for network namespaces
 need amtool prometheus-alertmanager # what routed notifications are compared with, and its client
 need node nodejs # for tests/console/modules

@@ -30,7 +30,7 @@ func must(tb testing.TB, err error) {
 func needReference(tb testing.TB) {
 	tb.Helper()
 	if *referenceFlag == "" {
-		tb.Skip("needs -reference: .ci/run random runs it")
+		tb.Skip("needs -reference: .ci/long search runs it")
 	}
 }
 
