@@ -75,7 +75,9 @@ func (w *world) checkReuse() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if w.archive.prefix != "" { // Its steps are reused from the third request on, which no metric counts.
+	// The archive's steps are reused from the third request on, which no metric counts. A small cache has room for
+	// few results, or none.
+	if w.archive.prefix != "" || w.has("small-cache") {
 		return w.readAll(slices.Repeat(w.refreshes(), 3))
 	}
 	reused := 0
