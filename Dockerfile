@@ -1,7 +1,7 @@
 # The server in a small image: built with Go and a C++ runtime, run as nobody, data in the volume /data.
 #
 # deploy/release.sh names the base images by digest: --build-arg RUNTIME_IMAGE=debian@sha256:… and BUILD_IMAGE in the same way.
-ARG BUILD_IMAGE=golang:1.26-bookworm
+ARG BUILD_IMAGE=golang:1.27-bookworm
 ARG RUNTIME_IMAGE=debian:bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build

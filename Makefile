@@ -1,12 +1,12 @@
-# RaftMetrics: `make help` lists the targets. A machine needs Go 1.26 and a C++ compiler.
+# RaftMetrics: `make help` lists the targets. A machine needs Go 1.27 and a C++ compiler.
 export GO ?= go
 # The version that the program reports.
 VERSION ?= $(shell git describe --tags --always --dirty)
 MODULE = github.com/raftmetrics/raftmetrics
 STAMP = -X $(MODULE)/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
-GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 # Without this tag Pebble compiles a C library for zstd, which the Raft log does not use. Every go command gets it, so
 # that they share one build cache.
 BASE_TAGS = pebblegozstd
@@ -23,16 +23,8 @@ endif
 help: ## list these targets; CONTRIBUTING.md explains .ci/run and .ci/long, which have the other checks
 	@grep -hE '^[a-z/-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  %-21s %s\n", $$1, $$2}'
 
-# The oldest patch release of each Go version without known vulnerabilities, as in SECURITY.md.
-PATCHED_GO = 1.26.10 1.27.3
 .PHONY: build
 build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
-	@used=$$($(GO) env GOVERSION | sed -n 's/^go\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p'); \
-	for patched in $(PATCHED_GO); do \
-		if [ "$${used%.*}" = "$${patched%.*}" ] && [ "$${used##*.}" -lt "$${patched##*.}" ]; then \
-			echo "Go $$used has known vulnerabilities: for production, build with $$patched or later (see SECURITY.md)" >&2; \
-		fi; \
-	done
 	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
@@ -69,7 +61,7 @@ PACKAGE_GO = $(if $(PACKAGE_CACHE),GOCACHE='$(PACKAGE_CACHE)') $(GO)
 # The manual links some Go files, which the underscore hides from the go command.
 .PHONY: package
 package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd (needs Linux)
-	$(if $(IS_LINUX),,$(error the package can only be built on Linux, such as in the container golang:1.26-bookworm))
+	$(if $(IS_LINUX),,$(error the package can only be built on Linux, such as in the container golang:1.27-bookworm))
 	@rm -rf bin/raftmetrics_*.deb bin/package/_manual
 	deploy/manual.sh bin/package/_manual
 	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -gcflags=all=-dwarf=false -ldflags '-s -w $(UNEXPORT) $(STAMP)' -o bin/package/raftmetrics .
@@ -209,7 +201,7 @@ sbom: build ## write bin/raftmetrics.cdx.json: the modules in the binary (Cyclon
 	$(SBOM) bin -json -std -version $(VERSION) -output bin/raftmetrics.cdx.json bin/raftmetrics
 
 bin/govulncheck: ## build the scanner that make vulncheck and make release use
-	GOBIN=$(CURDIR)/bin $(GO) install golang.org/x/vuln/cmd/govulncheck@v1.10.0
+	GOBIN=$(CURDIR)/bin $(GO) install golang.org/x/vuln/cmd/govulncheck@v1.11.0
 
 # Exit code 3 means vulnerabilities. Other failures say nothing about the code: mostly the database cannot be reached.
 .PHONY: vulncheck

@@ -13,6 +13,8 @@ source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -f - -C "$source"
 cd "$source"
+# Up to 695281ac, the releases need the encoding/json of Go 1.26: that of 1.27 writes their timestamps as strings.
+export GOEXPERIMENT=nojsonv2
 module=github.com/raftmetrics/raftmetrics
 flags="-w -X $module/bootstrap.tagged=release-${commit:0:12}"
 go build -ldflags "$flags -X $module/application/cluster/meta.supported=6" -o "$file-level6" .

@@ -21,6 +21,6 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: actions/setup-go@v6.0.0 # also keeps Go's caches
-        with: {go-version: '1.26', check-latest: true}
+        with: {go-version: '1.27', check-latest: true}
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/long ${{ matrix.part }}

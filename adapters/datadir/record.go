@@ -43,11 +43,11 @@ func unseal(sealed []byte) ([]byte, error) {
 	if !json.Valid(sealed) {
 		return nil, errors.New("it is not valid JSON")
 	}
-	at := bytes.LastIndex(sealed, checksumPrefix)
-	if at < 0 {
+	fields, _, ok := bytes.CutLast(sealed, checksumPrefix)
+	if !ok {
 		return sealed, nil
 	}
-	content := append(bytes.Clone(sealed[:at]), recordEnd...)
+	content := append(bytes.Clone(fields), recordEnd...)
 	if !bytes.Equal(seal(content), sealed) {
 		return nil, errors.New("it fails its checksum")
 	}

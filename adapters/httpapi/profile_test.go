@@ -19,7 +19,7 @@ func TestProfiles(t *testing.T) {
 	}
 	const gzipped = "\x1f\x8b" // all profiles are compressed
 	f("/debug/pprof/heap", http.StatusOK, gzipped)
-	f("/debug/pprof/disk", http.StatusNotFound, "allocs, block, cpu, goroutine, heap")
+	f("/debug/pprof/disk", http.StatusNotFound, "allocs, block, cpu, goroutine, goroutineleak, heap")
 	f("/debug/pprof/cpu?seconds=31", http.StatusBadRequest, "from 1 to 30")
 	f("/debug/pprof/cpu?seconds=1", http.StatusOK, gzipped)
 	if err := pprof.StartCPUProfile(io.Discard); err != nil {

@@ -152,9 +152,10 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 		f("half a header", "GET /health HTTP/1.1\r\nHost:", readHeaderTimeout, "")
 		f("half a body", "POST /metrics HTTP/1.1\r\n"+auth+"Content-Length: 50\r\nConnection: close\r\n\r\n{",
 			admission.ReadTimeoutMax, `408 Request Timeout`)
+		const linger = 500 * time.Millisecond // of net/http, before it closes a connection with an unread body
 		f("half a chunk",
 			"POST /metrics HTTP/1.1\r\n"+auth+"Transfer-Encoding: chunked\r\nConnection: close\r\n\r\n5\r\n{",
-			admission.ReadTimeoutMax, `"code":"request_timeout"`)
+			admission.ReadTimeoutMax+linger, `"code":"request_timeout"`)
 		f("no further request", "GET /health HTTP/1.1\r\n"+auth+"\r\n", idleTimeout, "200 OK")
 	})
 }

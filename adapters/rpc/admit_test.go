@@ -43,7 +43,8 @@ func TestReadsOfClientsAreAdmitted(t *testing.T) {
 			errorOf(s.ListSeries(ctx, &workerpb.ListSeriesRequest{Matchers: costlySelection})),
 			errorOf(s.ListSeries(ctx, &workerpb.ListSeriesRequest{Names: costlySelection})),
 			errorOf(s.Sweep(ctx, &workerpb.SweepRequest{Parts: []*workerpb.SweepPart{{Matchers: costlySelection}}})),
-			s.Samples(ctx, &workerpb.SamplesRequest{Selectors: []*workerpb.Selector{selector}}, nil),
+			s.Samples(ctx, &workerpb.SamplesRequest{Selectors: []*workerpb.Selector{selector}},
+				workerpb.WorkerSamplesServerStream{}),
 		} {
 			if got := decodeFault(err); got.Code() != admit.ErrBusy.Code() {
 				t.Errorf("call %d: %v, want %v", i, err, admit.ErrBusy)

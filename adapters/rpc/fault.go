@@ -3,7 +3,8 @@ package rpc
 import (
 	"errors"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connectproto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -31,21 +32,21 @@ var codes = map[fault.Kind]connect.Code{
 // encodeFault converts err to a connect error with a code and a workerpb.Fault as its detail.
 func encodeFault(err error) error {
 	message := workerpb.NewFault(err)
-	failed := connect.NewError(codes[fault.Kind(message.GetKind())], errors.New(message.GetMessage()))
-	if detail, err := connect.NewErrorDetail(message); err == nil {
-		failed.AddDetail(detail)
+	failed := connect.NewError(codes[fault.Kind(message.GetKind())], message.GetMessage())
+	if detail, err := connectproto.NewErrorDetail(message); err == nil {
+		return failed.WithDetail(detail)
 	}
 	return failed
 }
 
 // decodeFault returns the fault that another node responded with, or nil if err is not such a response.
 func decodeFault(err error) *fault.Error {
-	var failed *connect.Error
-	if !errors.As(err, &failed) {
+	failed, ok := errors.AsType[*connect.Error](err)
+	if !ok {
 		return nil
 	}
 	for _, detail := range failed.Details() {
-		value, err := detail.Value()
+		value, err := connectproto.UnmarshalErrorDetail(detail)
 		if err != nil {
 			continue
 		}

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
+	"io"
 	"math"
 
-	"connectrpc.com/connect"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/workerpb"
@@ -35,17 +36,20 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 		if err != nil {
 			return nil, err
 		}
+		defer func() { _ = parts.Close() }() // Receive has returned the call's error.
 		response := newSamplesAssembler(q)
-		for parts.Receive() {
-			if rejected = response.add(parts.Msg()); rejected != nil {
-				_ = parts.Close()
+		for {
+			part, err := parts.Receive()
+			if errors.Is(err, io.EOF) {
+				return &response.all, nil
+			}
+			if err != nil {
+				return nil, err
+			}
+			if rejected = response.add(part); rejected != nil {
 				return nil, rejected
 			}
 		}
-		if err := parts.Err(); err != nil {
-			return nil, err
-		}
-		return &response.all, parts.Close()
 	}
 	response, _, err := call(ctx, c, receive, request)
 	if err != nil {
@@ -56,7 +60,7 @@ func (c *Client) samples(ctx context.Context, read *workerpb.Read, q rawdata.Que
 
 // Samples implements workerpb.WorkerHandler.
 func (s *Server) Samples(
-	ctx context.Context, req *workerpb.SamplesRequest, to *connect.ServerStream[workerpb.SamplesResponse],
+	ctx context.Context, req *workerpb.SamplesRequest, to workerpb.WorkerSamplesServerStream,
 ) error {
 	ctx, end, err := s.admit(ctx, selectionsOf(req.GetSelectors())...)
 	if err != nil {

@@ -2,12 +2,18 @@ package rpc_test
 
 import (
 	"context"
+	"errors"
 	"math"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 
 	"go.uber.org/mock/gomock"
 
+	"github.com/raftmetrics/raftmetrics/adapters/rpc"
+	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
@@ -108,5 +114,30 @@ func TestSamplesAreStreamedInParts(t *testing.T) {
 	_, err = outbound.Read(t.Context(), r.peers(t).Client(r.id), reads.InShards(read), reads.Samples{Query: q})
 	if fault.KindOf(err) != fault.Unprocessable {
 		t.Errorf("beyond the caller's memory: error=%v, want that of its budget", err)
+	}
+}
+
+// TestSamplesWithoutTheirEndAreAnError has a response that stops after a whole part, which must not pass for a result.
+func TestSamplesWithoutTheirEndAreAnError(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
+		w.Write(make([]byte, 5)) // the envelope of an empty part
+	}))
+	server.Config.Protocols = &http.Protocols{}
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	defer server.Close()
+	client := rpc.NewClient(newNode(t, "remote", 1).ID(), func(context.Context, link.Purpose) (net.Conn, error) {
+		return net.Dial("tcp", server.Listener.Addr().String())
+	})
+	defer client.Close()
+	q, err := rawdata.NewQuery(rawdata.Selector{Metric: testQuery(t).Metric(), Range: testQuery(t).Range()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	target := reads.InShards(consistency.Read{Shards: []shard.ID{1}})
+	got, err := outbound.Read(t.Context(), client, target, reads.Samples{Query: q})
+	if !errors.Is(err, outbound.ErrUnreachable) {
+		t.Errorf("result=%v, error=%v, want an unreachable node", got, err)
 	}
 }

@@ -19,7 +19,8 @@ import (
 	"net/http"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"github.com/rs/zerolog"
 
 	"github.com/raftmetrics/raftmetrics/adapters/admit"
@@ -82,10 +83,12 @@ type peerKey struct{}
 // Run starts the server.
 func NewServer(local outbound.Node, gate *admit.Gate, logger zerolog.Logger) *Server {
 	s := &Server{local: local, gate: gate, logger: logger, listener: link.NewListener()}
+	calls := connect.NewServer(s.recovering)
+	workerpb.RegisterWorkerHandler(calls, s)
 	mux := http.NewServeMux()
-	mux.Handle(workerpb.NewWorkerHandler(s,
-		connect.WithReadMaxBytes(requestBytesMax), connect.WithSendMaxBytes(responseBytesMax),
-		connect.WithCompression("gzip", nil, nil), connect.WithRecover(s.recovered)))
+	connecthttp.Mount(mux, calls,
+		connecthttp.WithReadMaxBytes(requestBytesMax), connecthttp.WithSendMaxBytes(responseBytesMax),
+		connecthttp.WithCompressors())
 	s.http = &http.Server{
 		Handler: receiveWorkload(mux), Protocols: unencryptedHTTP2(), HTTP2: http2Config(),
 		ReadHeaderTimeout: PeerSilenceMax, ErrorLog: log.New(serverLog{logger}, "", 0),
@@ -124,10 +127,18 @@ func (s *Server) Run(ctx context.Context) error {
 
 var errPanic = errors.New("panic")
 
-func (s *Server) recovered(_ context.Context, spec connect.Spec, _ http.Header, what any) error {
-	s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().
-		Msg("a call from another node panicked; this is a bug")
-	return encodeFault(errPanic)
+// recovering is the connect.ServerInterceptor that turns a handler's panic into a fault.
+func (s *Server) recovering(next connect.ServerFunc) connect.ServerFunc {
+	return func(ctx context.Context, spec connect.Spec, stream connect.ServerStream) (err error) {
+		defer func() {
+			if what := recover(); what != nil {
+				s.logger.Error().Str("procedure", spec.Procedure).Any("panic", what).Stack().
+					Msg("a call from another node panicked; this is a bug")
+				err = encodeFault(errPanic)
+			}
+		}()
+		return next(ctx, spec, stream)
+	}
 }
 
 // serverLog receives the log of net/http, which mostly reports broken connections.

@@ -19,10 +19,11 @@ const (
 	daysToEpoch  = 719_468 // from 0000-03-01 to 1970-01-01
 )
 
-// AppendText appends String to b. It never fails.
-func (t Timestamp) AppendText(b []byte) ([]byte, error) {
+// AppendTo appends String to b. It must not become encoding.TextAppender: encoding/json would then write a string,
+// where the stored formats have microseconds.
+func (t Timestamp) AppendTo(b []byte) []byte {
 	if t < TimestampMin || t > TimestampMax { // the edge of a window may lie outside
-		return t.Time().AppendFormat(b, time.RFC3339Nano), nil
+		return t.Time().AppendFormat(b, time.RFC3339Nano)
 	}
 	seconds, micros := floorDivide(int64(t), microsPerSecond)
 	days, clock := floorDivide(seconds, secondsPerDay)
@@ -39,7 +40,7 @@ func (t Timestamp) AppendText(b []byte) ([]byte, error) {
 			b = b[:len(b)-1]
 		}
 	}
-	return append(b, 'Z'), nil
+	return append(b, 'Z')
 }
 
 // readTimestamp parses YYYY-MM-DDThh:mm:ss, an optional fraction of one to nine digits, and Z or ±hh:mm. It returns

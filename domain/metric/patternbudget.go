@@ -18,7 +18,7 @@ const PatternOperatorsMax = 3 * MatcherValuesMax
 // What costs package regexp more than an operator counts as several.
 const (
 	patternWeight      = 50
-	unicodeClassWeight = 50  // \pL has hundreds of ranges
+	unicodeClassWeight = 80  // \pL has hundreds of ranges
 	foldedPerOperator  = 100 // characters of a range whose case is ignored; each is folded by itself
 	copiedPerOperator  = 20  // ranges of classes; each state of a small program may get a copy
 )

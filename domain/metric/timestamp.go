@@ -58,8 +58,7 @@ func (t Timestamp) UnixMilli() int64 {
 
 // String returns ISO 8601 in UTC with as many digits of fraction as needed.
 func (t Timestamp) String() string {
-	text, _ := t.AppendText(make([]byte, 0, len("2006-01-02T15:04:05.000000Z"))) // never fails
-	return string(text)
+	return string(t.AppendTo(make([]byte, 0, len("2006-01-02T15:04:05.000000Z"))))
 }
 
 func quoteShort(text string) string {

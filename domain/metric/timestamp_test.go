@@ -1,6 +1,7 @@
 package metric_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -61,9 +62,8 @@ func TestTimestampRoundTrip(t *testing.T) {
 		if err != nil || again != ts {
 			r.Fatalf("%d is %s is %d, %v", ts, text, again, err)
 		}
-		appended, err := ts.AppendText([]byte("at "))
-		if err != nil || string(appended) != "at "+text {
-			r.Fatalf("AppendText=%q, %v, want %q", appended, err, text)
+		if appended := ts.AppendTo([]byte("at ")); string(appended) != "at "+text {
+			r.Fatalf("AppendTo=%q, want %q", appended, text)
 		}
 		if of, err := metric.TimestampOf(ts.Time().Add(999 * time.Nanosecond)); err != nil || of != ts {
 			r.Fatalf("TimestampOf truncates %s to %s, %v", text, of, err)
@@ -156,6 +156,13 @@ func TestEveryDayParses(t *testing.T) {
 	}
 }
 
+func TestTimestampIsANumberInJSON(t *testing.T) {
+	got, err := json.Marshal(metric.Timestamp(1_700_000_000_000_001))
+	if want := "1700000000000001"; err != nil || string(got) != want {
+		t.Errorf("JSON=%s, %v, want %s, as in the stored formats", got, err, want)
+	}
+}
+
 func BenchmarkParseTimestamp(b *testing.B) {
 	for _, text := range []string{"2024-08-01T12:34:56Z", "2024-08-31T12:34:56.789012Z"} {
 		b.Run(text, func(b *testing.B) {
@@ -177,6 +184,6 @@ func BenchmarkAppendTimestamp(b *testing.B) {
 	text := make([]byte, 0, 64)
 	b.ReportAllocs()
 	for b.Loop() {
-		text, _ = at.AppendText(text[:0])
+		text = at.AppendTo(text[:0])
 	}
 }

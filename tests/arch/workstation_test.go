@@ -40,24 +40,13 @@ func TestInstallBuildsOnlyAsTheUser(t *testing.T) {
 	}
 }
 
-func TestBuildWarnsOfAnUnpatchedGo(t *testing.T) {
-	f := scriptsIn(t, map[string]string{
-		"Makefile": read(t, "Makefile"),
-		"bin/go":   fake + `if [ "$*" = "env GOVERSION" ]; then echo "$USED"; fi`,
-	})
-	f("USED=go1.26.9 make build", 0, "Go 1.26.9 has known vulnerabilities")
-	f("USED='go1.27.0 X:nodwarf5' make build", 0, "Go 1.27.0 has known vulnerabilities")
-	advised := regexp.MustCompile(`\*\*Go ([\d.]+)\*\*`).FindAllStringSubmatch(read(t, "SECURITY.md"), -1)
-	if len(advised) == 0 {
+func TestBuildRequiresThePatchedGo(t *testing.T) {
+	advised := regexp.MustCompile(`\*\*Go ([\d.]+)\*\*`).FindStringSubmatch(read(t, "SECURITY.md"))
+	if advised == nil {
 		t.Fatal("SECURITY.md names no release of Go")
 	}
-	quiet := []string{"go1.26.100", "go1.99.0", "devel"}
-	for _, m := range advised {
-		f("grep ^PATCHED_GO Makefile", 0, m[1])
-		quiet = append(quiet, "go"+m[1])
-	}
-	for _, version := range quiet {
-		f("USED="+version+" make build >log 2>&1 && ! grep vulnerabilities log", 0, "")
+	if !strings.Contains(read(t, "go.mod"), "\ngo "+advised[1]+"\n") {
+		t.Errorf("go.mod does not require Go %s, as SECURITY.md says", advised[1])
 	}
 }
 

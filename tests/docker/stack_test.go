@@ -110,7 +110,7 @@ func (s *stack) cachedBuildImage(ctx context.Context, t *testing.T) string {
 	ctx, cancel := context.WithTimeout(ctx, buildMax)
 	defer cancel()
 	image, file := s.project+"-build", filepath.Join(t.TempDir(), "Dockerfile")
-	const steps = "FROM golang:1.26-bookworm\nENV GOCACHE=/gocache\nCOPY . /gocache\n"
+	const steps = "FROM golang:1.27-bookworm\nENV GOCACHE=/gocache\nCOPY . /gocache\n"
 	if err := os.WriteFile(file, []byte(steps), 0o600); err != nil {
 		t.Fatal(err)
 	}

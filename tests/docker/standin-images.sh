@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 runtime=debian:bookworm-slim
-build=golang:1.26-bookworm
+build=golang:1.27-bookworm
 suite=bookworm
 pull_seconds_max=900
 modules=$(cat go.mod go.sum | sha256sum | cut -c1-16)

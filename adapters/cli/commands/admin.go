@@ -95,11 +95,11 @@ func runSetRetention(ctx context.Context, s *session, size string) error {
 	}
 	rules := []retentionRule{}
 	for _, rule := range s.args[min(1, len(s.args)):] {
-		cut := strings.LastIndexByte(rule, '=')
-		if cut < 0 {
+		pattern, keep, ok := strings.CutLast(rule, "=")
+		if !ok {
 			return fault.Field("the rule", "is "+rule, "PATTERN=KEEP, such as debug_*=7d")
 		}
-		rules = append(rules, retentionRule{Metric: rule[:cut], Keep: rule[cut+1:]})
+		rules = append(rules, retentionRule{Metric: pattern, Keep: keep})
 	}
 	policy, err := fetchJSON[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
 	if err != nil {

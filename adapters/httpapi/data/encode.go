@@ -34,7 +34,7 @@ func reopenObject(b []byte) []byte { return append(b[:len(b)-len("}")], ',') }
 // appendTimestamp appends a timestamp, which needs no escapes.
 func appendTimestamp(b []byte, at metric.Timestamp) []byte {
 	b = append(b, '"')
-	b, _ = at.AppendText(b) // never fails
+	b = at.AppendTo(b)
 	return append(b, '"')
 }
 

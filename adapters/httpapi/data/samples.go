@@ -225,7 +225,7 @@ func writeCSV(t *response.Encoder, table statement.Samples) {
 		t.Buf = append(t.Buf, ","+metric.EventIDColumn...)
 	}
 	eachSample(t, table.Series, func(series metric.Series, at metric.Timestamp, value float64, id metric.EventID) {
-		t.Buf, _ = at.AppendText(t.Buf) // never fails
+		t.Buf = at.AppendTo(t.Buf)
 		t.Buf = response.AppendNumber(append(t.Buf, ','), value)
 		tags := series.Tags()
 		for _, key := range keys {

@@ -26,7 +26,7 @@ func buildInfoData() map[string]any {
 }
 
 // version is the Prometheus version whose API is implemented. Clients use it to detect features.
-const version = "3.16.0"
+const version = "3.17.0"
 
 // statItemsDefault is the default length of the lists in status/tsdb, as in Prometheus.
 const statItemsDefault = 10

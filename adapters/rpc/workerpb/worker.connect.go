@@ -7,79 +7,234 @@
 package workerpb
 
 import (
-	connect "connectrpc.com/connect"
+	connect "connectrpc.com/connect/v2"
 	context "context"
-	errors "errors"
-	http "net/http"
-	strings "strings"
+	sync "sync"
 )
-
-// This is a compile-time assertion to ensure that this generated file and the connect package are
-// compatible. If you get a compiler error that this constant is not defined, this code was
-// generated with a version of connect newer than the one compiled into your binary. You can fix the
-// problem by either regenerating this code with an older version of connect or updating the connect
-// version compiled into your binary.
-const _ = connect.IsAtLeastVersion1_13_0
 
 const (
 	// WorkerName is the fully-qualified name of the Worker service.
 	WorkerName = "raftmetrics.worker.v1.Worker"
 )
 
-// These constants are the fully-qualified names of the RPCs defined in this package. They're
-// exposed at runtime as Spec.Procedure and as the final two segments of the HTTP route.
+// These constants are the procedure names of the RPCs defined in this package. They're exposed at
+// runtime as Spec.Procedure and as the final two segments of the HTTP route.
 //
 // Note that these are different from the fully-qualified method names used by
 // google.golang.org/protobuf/reflect/protoreflect. To convert from these constants to
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
-	// WorkerPartialsProcedure is the fully-qualified name of the Worker's Partials RPC.
+	// WorkerPartialsProcedure is the procedure name of the Worker's Partials RPC.
 	WorkerPartialsProcedure = "/raftmetrics.worker.v1.Worker/Partials"
-	// WorkerSamplesProcedure is the fully-qualified name of the Worker's Samples RPC.
+	// WorkerSamplesProcedure is the procedure name of the Worker's Samples RPC.
 	WorkerSamplesProcedure = "/raftmetrics.worker.v1.Worker/Samples"
-	// WorkerPlanPageProcedure is the fully-qualified name of the Worker's PlanPage RPC.
+	// WorkerPlanPageProcedure is the procedure name of the Worker's PlanPage RPC.
 	WorkerPlanPageProcedure = "/raftmetrics.worker.v1.Worker/PlanPage"
-	// WorkerSweepProcedure is the fully-qualified name of the Worker's Sweep RPC.
+	// WorkerSweepProcedure is the procedure name of the Worker's Sweep RPC.
 	WorkerSweepProcedure = "/raftmetrics.worker.v1.Worker/Sweep"
-	// WorkerLatestProcedure is the fully-qualified name of the Worker's Latest RPC.
+	// WorkerLatestProcedure is the procedure name of the Worker's Latest RPC.
 	WorkerLatestProcedure = "/raftmetrics.worker.v1.Worker/Latest"
-	// WorkerListSeriesProcedure is the fully-qualified name of the Worker's ListSeries RPC.
+	// WorkerListSeriesProcedure is the procedure name of the Worker's ListSeries RPC.
 	WorkerListSeriesProcedure = "/raftmetrics.worker.v1.Worker/ListSeries"
-	// WorkerReportProcedure is the fully-qualified name of the Worker's Report RPC.
+	// WorkerReportProcedure is the procedure name of the Worker's Report RPC.
 	WorkerReportProcedure = "/raftmetrics.worker.v1.Worker/Report"
-	// WorkerProposeMetaProcedure is the fully-qualified name of the Worker's ProposeMeta RPC.
+	// WorkerProposeMetaProcedure is the procedure name of the Worker's ProposeMeta RPC.
 	WorkerProposeMetaProcedure = "/raftmetrics.worker.v1.Worker/ProposeMeta"
-	// WorkerReportsProcedure is the fully-qualified name of the Worker's Reports RPC.
+	// WorkerReportsProcedure is the procedure name of the Worker's Reports RPC.
 	WorkerReportsProcedure = "/raftmetrics.worker.v1.Worker/Reports"
-	// WorkerShardsProcedure is the fully-qualified name of the Worker's Shards RPC.
+	// WorkerShardsProcedure is the procedure name of the Worker's Shards RPC.
 	WorkerShardsProcedure = "/raftmetrics.worker.v1.Worker/Shards"
-	// WorkerFlushProcedure is the fully-qualified name of the Worker's Flush RPC.
+	// WorkerFlushProcedure is the procedure name of the Worker's Flush RPC.
 	WorkerFlushProcedure = "/raftmetrics.worker.v1.Worker/Flush"
-	// WorkerDigestProcedure is the fully-qualified name of the Worker's Digest RPC.
+	// WorkerDigestProcedure is the procedure name of the Worker's Digest RPC.
 	WorkerDigestProcedure = "/raftmetrics.worker.v1.Worker/Digest"
-	// WorkerQueriesProcedure is the fully-qualified name of the Worker's Queries RPC.
+	// WorkerQueriesProcedure is the procedure name of the Worker's Queries RPC.
 	WorkerQueriesProcedure = "/raftmetrics.worker.v1.Worker/Queries"
-	// WorkerReadManifestProcedure is the fully-qualified name of the Worker's ReadManifest RPC.
+	// WorkerReadManifestProcedure is the procedure name of the Worker's ReadManifest RPC.
 	WorkerReadManifestProcedure = "/raftmetrics.worker.v1.Worker/ReadManifest"
-	// WorkerEndQueryProcedure is the fully-qualified name of the Worker's EndQuery RPC.
+	// WorkerEndQueryProcedure is the procedure name of the Worker's EndQuery RPC.
 	WorkerEndQueryProcedure = "/raftmetrics.worker.v1.Worker/EndQuery"
-	// WorkerRulesProcedure is the fully-qualified name of the Worker's Rules RPC.
+	// WorkerRulesProcedure is the procedure name of the Worker's Rules RPC.
 	WorkerRulesProcedure = "/raftmetrics.worker.v1.Worker/Rules"
-	// WorkerTargetsProcedure is the fully-qualified name of the Worker's Targets RPC.
+	// WorkerTargetsProcedure is the procedure name of the Worker's Targets RPC.
 	WorkerTargetsProcedure = "/raftmetrics.worker.v1.Worker/Targets"
-	// WorkerMetricsProcedure is the fully-qualified name of the Worker's Metrics RPC.
+	// WorkerMetricsProcedure is the procedure name of the Worker's Metrics RPC.
 	WorkerMetricsProcedure = "/raftmetrics.worker.v1.Worker/Metrics"
-	// WorkerOwnershipProcedure is the fully-qualified name of the Worker's Ownership RPC.
+	// WorkerOwnershipProcedure is the procedure name of the Worker's Ownership RPC.
 	WorkerOwnershipProcedure = "/raftmetrics.worker.v1.Worker/Ownership"
-	// WorkerTestAlertProcedure is the fully-qualified name of the Worker's TestAlert RPC.
+	// WorkerTestAlertProcedure is the procedure name of the Worker's TestAlert RPC.
 	WorkerTestAlertProcedure = "/raftmetrics.worker.v1.Worker/TestAlert"
-	// WorkerAlertsProcedure is the fully-qualified name of the Worker's Alerts RPC.
+	// WorkerAlertsProcedure is the procedure name of the Worker's Alerts RPC.
 	WorkerAlertsProcedure = "/raftmetrics.worker.v1.Worker/Alerts"
-	// WorkerOutboxProcedure is the fully-qualified name of the Worker's Outbox RPC.
+	// WorkerOutboxProcedure is the procedure name of the Worker's Outbox RPC.
 	WorkerOutboxProcedure = "/raftmetrics.worker.v1.Worker/Outbox"
-	// WorkerObserveSendersProcedure is the fully-qualified name of the Worker's ObserveSenders RPC.
+	// WorkerObserveSendersProcedure is the procedure name of the Worker's ObserveSenders RPC.
 	WorkerObserveSendersProcedure = "/raftmetrics.worker.v1.Worker/ObserveSenders"
+)
+
+var (
+	workerPartialsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Partials"),
+			Procedure:  WorkerPartialsProcedure,
+		}
+	})
+	workerSamplesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeServer,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Samples"),
+			Procedure:  WorkerSamplesProcedure,
+		}
+	})
+	workerPlanPageSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("PlanPage"),
+			Procedure:  WorkerPlanPageProcedure,
+		}
+	})
+	workerSweepSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Sweep"),
+			Procedure:  WorkerSweepProcedure,
+		}
+	})
+	workerLatestSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Latest"),
+			Procedure:  WorkerLatestProcedure,
+		}
+	})
+	workerListSeriesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("ListSeries"),
+			Procedure:  WorkerListSeriesProcedure,
+		}
+	})
+	workerReportSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Report"),
+			Procedure:  WorkerReportProcedure,
+		}
+	})
+	workerProposeMetaSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("ProposeMeta"),
+			Procedure:  WorkerProposeMetaProcedure,
+		}
+	})
+	workerReportsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Reports"),
+			Procedure:  WorkerReportsProcedure,
+		}
+	})
+	workerShardsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Shards"),
+			Procedure:  WorkerShardsProcedure,
+		}
+	})
+	workerFlushSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Flush"),
+			Procedure:  WorkerFlushProcedure,
+		}
+	})
+	workerDigestSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Digest"),
+			Procedure:  WorkerDigestProcedure,
+		}
+	})
+	workerQueriesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Queries"),
+			Procedure:  WorkerQueriesProcedure,
+		}
+	})
+	workerReadManifestSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("ReadManifest"),
+			Procedure:  WorkerReadManifestProcedure,
+		}
+	})
+	workerEndQuerySpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("EndQuery"),
+			Procedure:  WorkerEndQueryProcedure,
+		}
+	})
+	workerRulesSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Rules"),
+			Procedure:  WorkerRulesProcedure,
+		}
+	})
+	workerTargetsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Targets"),
+			Procedure:  WorkerTargetsProcedure,
+		}
+	})
+	workerMetricsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Metrics"),
+			Procedure:  WorkerMetricsProcedure,
+		}
+	})
+	workerOwnershipSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Ownership"),
+			Procedure:  WorkerOwnershipProcedure,
+		}
+	})
+	workerTestAlertSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("TestAlert"),
+			Procedure:  WorkerTestAlertProcedure,
+		}
+	})
+	workerAlertsSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Alerts"),
+			Procedure:  WorkerAlertsProcedure,
+		}
+	})
+	workerOutboxSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("Outbox"),
+			Procedure:  WorkerOutboxProcedure,
+		}
+	})
+	workerObserveSendersSpec = sync.OnceValue(func() connect.Spec {
+		return connect.Spec{
+			StreamType: connect.StreamTypeUnary,
+			Schema:     File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods().ByName("ObserveSenders"),
+			Procedure:  WorkerObserveSendersProcedure,
+		}
+	})
 )
 
 // WorkerClient is a client for the raftmetrics.worker.v1.Worker service.
@@ -87,7 +242,7 @@ type WorkerClient interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
-	Samples(context.Context, *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error)
+	Samples(context.Context, *SamplesRequest) (WorkerSamplesClientStream, error)
 	// PlanPage estimates where a page of samples ends.
 	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
@@ -132,386 +287,30 @@ type WorkerClient interface {
 	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)
 }
 
-// NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. By default, it
-// uses the Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
-// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
-// connect.WithGRPCWeb() options.
-//
-// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
-// http://api.acme.com or https://acme.com/grpc).
-func NewWorkerClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) WorkerClient {
-	baseURL = strings.TrimRight(baseURL, "/")
-	workerMethods := File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods()
-	return &workerClient{
-		partials: connect.NewClient[PartialsRequest, PartialsResponse](
-			httpClient,
-			baseURL+WorkerPartialsProcedure,
-			connect.WithSchema(workerMethods.ByName("Partials")),
-			connect.WithClientOptions(opts...),
-		),
-		samples: connect.NewClient[SamplesRequest, SamplesResponse](
-			httpClient,
-			baseURL+WorkerSamplesProcedure,
-			connect.WithSchema(workerMethods.ByName("Samples")),
-			connect.WithClientOptions(opts...),
-		),
-		planPage: connect.NewClient[PlanPageRequest, PlanPageResponse](
-			httpClient,
-			baseURL+WorkerPlanPageProcedure,
-			connect.WithSchema(workerMethods.ByName("PlanPage")),
-			connect.WithClientOptions(opts...),
-		),
-		sweep: connect.NewClient[SweepRequest, SweepResponse](
-			httpClient,
-			baseURL+WorkerSweepProcedure,
-			connect.WithSchema(workerMethods.ByName("Sweep")),
-			connect.WithClientOptions(opts...),
-		),
-		latest: connect.NewClient[LatestRequest, LatestResponse](
-			httpClient,
-			baseURL+WorkerLatestProcedure,
-			connect.WithSchema(workerMethods.ByName("Latest")),
-			connect.WithClientOptions(opts...),
-		),
-		listSeries: connect.NewClient[ListSeriesRequest, ListSeriesResponse](
-			httpClient,
-			baseURL+WorkerListSeriesProcedure,
-			connect.WithSchema(workerMethods.ByName("ListSeries")),
-			connect.WithClientOptions(opts...),
-		),
-		report: connect.NewClient[ReportRequest, ReportResponse](
-			httpClient,
-			baseURL+WorkerReportProcedure,
-			connect.WithSchema(workerMethods.ByName("Report")),
-			connect.WithClientOptions(opts...),
-		),
-		proposeMeta: connect.NewClient[ProposeMetaRequest, ProposeMetaResponse](
-			httpClient,
-			baseURL+WorkerProposeMetaProcedure,
-			connect.WithSchema(workerMethods.ByName("ProposeMeta")),
-			connect.WithClientOptions(opts...),
-		),
-		reports: connect.NewClient[ReportsRequest, ReportsResponse](
-			httpClient,
-			baseURL+WorkerReportsProcedure,
-			connect.WithSchema(workerMethods.ByName("Reports")),
-			connect.WithClientOptions(opts...),
-		),
-		shards: connect.NewClient[ShardsRequest, ShardsResponse](
-			httpClient,
-			baseURL+WorkerShardsProcedure,
-			connect.WithSchema(workerMethods.ByName("Shards")),
-			connect.WithClientOptions(opts...),
-		),
-		flush: connect.NewClient[FlushRequest, FlushResponse](
-			httpClient,
-			baseURL+WorkerFlushProcedure,
-			connect.WithSchema(workerMethods.ByName("Flush")),
-			connect.WithClientOptions(opts...),
-		),
-		digest: connect.NewClient[DigestRequest, DigestResponse](
-			httpClient,
-			baseURL+WorkerDigestProcedure,
-			connect.WithSchema(workerMethods.ByName("Digest")),
-			connect.WithClientOptions(opts...),
-		),
-		queries: connect.NewClient[QueriesRequest, QueriesResponse](
-			httpClient,
-			baseURL+WorkerQueriesProcedure,
-			connect.WithSchema(workerMethods.ByName("Queries")),
-			connect.WithClientOptions(opts...),
-		),
-		readManifest: connect.NewClient[ReadManifestRequest, ReadManifestResponse](
-			httpClient,
-			baseURL+WorkerReadManifestProcedure,
-			connect.WithSchema(workerMethods.ByName("ReadManifest")),
-			connect.WithClientOptions(opts...),
-		),
-		endQuery: connect.NewClient[EndQueryRequest, EndQueryResponse](
-			httpClient,
-			baseURL+WorkerEndQueryProcedure,
-			connect.WithSchema(workerMethods.ByName("EndQuery")),
-			connect.WithClientOptions(opts...),
-		),
-		rules: connect.NewClient[RulesRequest, RulesResponse](
-			httpClient,
-			baseURL+WorkerRulesProcedure,
-			connect.WithSchema(workerMethods.ByName("Rules")),
-			connect.WithClientOptions(opts...),
-		),
-		targets: connect.NewClient[TargetsRequest, TargetsResponse](
-			httpClient,
-			baseURL+WorkerTargetsProcedure,
-			connect.WithSchema(workerMethods.ByName("Targets")),
-			connect.WithClientOptions(opts...),
-		),
-		metrics: connect.NewClient[MetricsRequest, MetricsResponse](
-			httpClient,
-			baseURL+WorkerMetricsProcedure,
-			connect.WithSchema(workerMethods.ByName("Metrics")),
-			connect.WithClientOptions(opts...),
-		),
-		ownership: connect.NewClient[OwnershipRequest, OwnershipResponse](
-			httpClient,
-			baseURL+WorkerOwnershipProcedure,
-			connect.WithSchema(workerMethods.ByName("Ownership")),
-			connect.WithClientOptions(opts...),
-		),
-		testAlert: connect.NewClient[TestAlertRequest, TestAlertResponse](
-			httpClient,
-			baseURL+WorkerTestAlertProcedure,
-			connect.WithSchema(workerMethods.ByName("TestAlert")),
-			connect.WithClientOptions(opts...),
-		),
-		alerts: connect.NewClient[AlertsRequest, AlertsResponse](
-			httpClient,
-			baseURL+WorkerAlertsProcedure,
-			connect.WithSchema(workerMethods.ByName("Alerts")),
-			connect.WithClientOptions(opts...),
-		),
-		outbox: connect.NewClient[OutboxRequest, OutboxResponse](
-			httpClient,
-			baseURL+WorkerOutboxProcedure,
-			connect.WithSchema(workerMethods.ByName("Outbox")),
-			connect.WithClientOptions(opts...),
-		),
-		observeSenders: connect.NewClient[ObserveSendersRequest, ObserveSendersResponse](
-			httpClient,
-			baseURL+WorkerObserveSendersProcedure,
-			connect.WithSchema(workerMethods.ByName("ObserveSenders")),
-			connect.WithClientOptions(opts...),
-		),
+// NewWorkerClient constructs a client for the raftmetrics.worker.v1.Worker service. Multiple
+// service clients may share a single connect.Client.
+func NewWorkerClient(client *connect.Client) WorkerClient {
+	return &workerClient{client: client}
+}
+
+// WorkerSamplesClientStream is the client stream for the Worker's Samples RPC.
+type WorkerSamplesClientStream struct {
+	stream connect.ClientStream
+}
+
+// Receive returns the next response message from the server.
+func (s WorkerSamplesClientStream) Receive() (*SamplesResponse, error) {
+	var res SamplesResponse
+	if err := s.stream.Receive(&res); err != nil {
+		return nil, err
 	}
+	return &res, nil
 }
 
-// workerClient implements WorkerClient.
-type workerClient struct {
-	partials       *connect.Client[PartialsRequest, PartialsResponse]
-	samples        *connect.Client[SamplesRequest, SamplesResponse]
-	planPage       *connect.Client[PlanPageRequest, PlanPageResponse]
-	sweep          *connect.Client[SweepRequest, SweepResponse]
-	latest         *connect.Client[LatestRequest, LatestResponse]
-	listSeries     *connect.Client[ListSeriesRequest, ListSeriesResponse]
-	report         *connect.Client[ReportRequest, ReportResponse]
-	proposeMeta    *connect.Client[ProposeMetaRequest, ProposeMetaResponse]
-	reports        *connect.Client[ReportsRequest, ReportsResponse]
-	shards         *connect.Client[ShardsRequest, ShardsResponse]
-	flush          *connect.Client[FlushRequest, FlushResponse]
-	digest         *connect.Client[DigestRequest, DigestResponse]
-	queries        *connect.Client[QueriesRequest, QueriesResponse]
-	readManifest   *connect.Client[ReadManifestRequest, ReadManifestResponse]
-	endQuery       *connect.Client[EndQueryRequest, EndQueryResponse]
-	rules          *connect.Client[RulesRequest, RulesResponse]
-	targets        *connect.Client[TargetsRequest, TargetsResponse]
-	metrics        *connect.Client[MetricsRequest, MetricsResponse]
-	ownership      *connect.Client[OwnershipRequest, OwnershipResponse]
-	testAlert      *connect.Client[TestAlertRequest, TestAlertResponse]
-	alerts         *connect.Client[AlertsRequest, AlertsResponse]
-	outbox         *connect.Client[OutboxRequest, OutboxResponse]
-	observeSenders *connect.Client[ObserveSendersRequest, ObserveSendersResponse]
-}
-
-// Partials calls raftmetrics.worker.v1.Worker.Partials.
-func (c *workerClient) Partials(ctx context.Context, req *PartialsRequest) (*PartialsResponse, error) {
-	response, err := c.partials.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Samples calls raftmetrics.worker.v1.Worker.Samples.
-func (c *workerClient) Samples(ctx context.Context, req *SamplesRequest) (*connect.ServerStreamForClient[SamplesResponse], error) {
-	return c.samples.CallServerStream(ctx, connect.NewRequest(req))
-}
-
-// PlanPage calls raftmetrics.worker.v1.Worker.PlanPage.
-func (c *workerClient) PlanPage(ctx context.Context, req *PlanPageRequest) (*PlanPageResponse, error) {
-	response, err := c.planPage.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Sweep calls raftmetrics.worker.v1.Worker.Sweep.
-func (c *workerClient) Sweep(ctx context.Context, req *SweepRequest) (*SweepResponse, error) {
-	response, err := c.sweep.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Latest calls raftmetrics.worker.v1.Worker.Latest.
-func (c *workerClient) Latest(ctx context.Context, req *LatestRequest) (*LatestResponse, error) {
-	response, err := c.latest.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// ListSeries calls raftmetrics.worker.v1.Worker.ListSeries.
-func (c *workerClient) ListSeries(ctx context.Context, req *ListSeriesRequest) (*ListSeriesResponse, error) {
-	response, err := c.listSeries.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Report calls raftmetrics.worker.v1.Worker.Report.
-func (c *workerClient) Report(ctx context.Context, req *ReportRequest) (*ReportResponse, error) {
-	response, err := c.report.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// ProposeMeta calls raftmetrics.worker.v1.Worker.ProposeMeta.
-func (c *workerClient) ProposeMeta(ctx context.Context, req *ProposeMetaRequest) (*ProposeMetaResponse, error) {
-	response, err := c.proposeMeta.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Reports calls raftmetrics.worker.v1.Worker.Reports.
-func (c *workerClient) Reports(ctx context.Context, req *ReportsRequest) (*ReportsResponse, error) {
-	response, err := c.reports.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Shards calls raftmetrics.worker.v1.Worker.Shards.
-func (c *workerClient) Shards(ctx context.Context, req *ShardsRequest) (*ShardsResponse, error) {
-	response, err := c.shards.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Flush calls raftmetrics.worker.v1.Worker.Flush.
-func (c *workerClient) Flush(ctx context.Context, req *FlushRequest) (*FlushResponse, error) {
-	response, err := c.flush.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Digest calls raftmetrics.worker.v1.Worker.Digest.
-func (c *workerClient) Digest(ctx context.Context, req *DigestRequest) (*DigestResponse, error) {
-	response, err := c.digest.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Queries calls raftmetrics.worker.v1.Worker.Queries.
-func (c *workerClient) Queries(ctx context.Context, req *QueriesRequest) (*QueriesResponse, error) {
-	response, err := c.queries.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// ReadManifest calls raftmetrics.worker.v1.Worker.ReadManifest.
-func (c *workerClient) ReadManifest(ctx context.Context, req *ReadManifestRequest) (*ReadManifestResponse, error) {
-	response, err := c.readManifest.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// EndQuery calls raftmetrics.worker.v1.Worker.EndQuery.
-func (c *workerClient) EndQuery(ctx context.Context, req *EndQueryRequest) (*EndQueryResponse, error) {
-	response, err := c.endQuery.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Rules calls raftmetrics.worker.v1.Worker.Rules.
-func (c *workerClient) Rules(ctx context.Context, req *RulesRequest) (*RulesResponse, error) {
-	response, err := c.rules.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Targets calls raftmetrics.worker.v1.Worker.Targets.
-func (c *workerClient) Targets(ctx context.Context, req *TargetsRequest) (*TargetsResponse, error) {
-	response, err := c.targets.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Metrics calls raftmetrics.worker.v1.Worker.Metrics.
-func (c *workerClient) Metrics(ctx context.Context, req *MetricsRequest) (*MetricsResponse, error) {
-	response, err := c.metrics.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Ownership calls raftmetrics.worker.v1.Worker.Ownership.
-func (c *workerClient) Ownership(ctx context.Context, req *OwnershipRequest) (*OwnershipResponse, error) {
-	response, err := c.ownership.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// TestAlert calls raftmetrics.worker.v1.Worker.TestAlert.
-func (c *workerClient) TestAlert(ctx context.Context, req *TestAlertRequest) (*TestAlertResponse, error) {
-	response, err := c.testAlert.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Alerts calls raftmetrics.worker.v1.Worker.Alerts.
-func (c *workerClient) Alerts(ctx context.Context, req *AlertsRequest) (*AlertsResponse, error) {
-	response, err := c.alerts.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// Outbox calls raftmetrics.worker.v1.Worker.Outbox.
-func (c *workerClient) Outbox(ctx context.Context, req *OutboxRequest) (*OutboxResponse, error) {
-	response, err := c.outbox.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
-}
-
-// ObserveSenders calls raftmetrics.worker.v1.Worker.ObserveSenders.
-func (c *workerClient) ObserveSenders(ctx context.Context, req *ObserveSendersRequest) (*ObserveSendersResponse, error) {
-	response, err := c.observeSenders.CallUnary(ctx, connect.NewRequest(req))
-	if response != nil {
-		return response.Msg, err
-	}
-	return nil, err
+// Close releases the stream's resources. It is idempotent and is typically deferred to clean up a
+// stream abandoned before io.EOF.
+func (s WorkerSamplesClientStream) Close() error {
+	return s.stream.Close()
 }
 
 // WorkerHandler is an implementation of the raftmetrics.worker.v1.Worker service.
@@ -519,7 +318,7 @@ type WorkerHandler interface {
 	// Partials aggregates the samples of shards that have a replica on the called node.
 	Partials(context.Context, *PartialsRequest) (*PartialsResponse, error)
 	// Samples streams the selected samples of shards that have a replica on the called node.
-	Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error
+	Samples(context.Context, *SamplesRequest, WorkerSamplesServerStream) error
 	// PlanPage estimates where a page of samples ends.
 	PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error)
 	// Sweep is the pushdown call: it computes PromQL aggregations over the shards that have a replica on the called node.
@@ -564,296 +363,604 @@ type WorkerHandler interface {
 	ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error)
 }
 
-// NewWorkerHandler builds an HTTP handler from the service implementation. It returns the path on
-// which to mount the handler and the handler itself.
-//
-// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
-// and JSON codecs. They also support gzip compression.
-func NewWorkerHandler(svc WorkerHandler, opts ...connect.HandlerOption) (string, http.Handler) {
-	workerMethods := File_adapters_rpc_workerpb_worker_proto.Services().ByName("Worker").Methods()
-	workerPartialsHandler := connect.NewUnaryHandlerSimple(
-		WorkerPartialsProcedure,
-		svc.Partials,
-		connect.WithSchema(workerMethods.ByName("Partials")),
-		connect.WithHandlerOptions(opts...),
+// RegisterWorkerHandler registers svc as the raftmetrics.worker.v1.Worker implementation on server.
+func RegisterWorkerHandler(server *connect.Server, svc WorkerHandler) {
+	adapter := workerHandler{svc: svc}
+	server.Register(
+		connect.Method{Spec: workerPartialsSpec(), Handler: adapter.partials},
+		connect.Method{Spec: workerSamplesSpec(), Handler: adapter.samples},
+		connect.Method{Spec: workerPlanPageSpec(), Handler: adapter.planPage},
+		connect.Method{Spec: workerSweepSpec(), Handler: adapter.sweep},
+		connect.Method{Spec: workerLatestSpec(), Handler: adapter.latest},
+		connect.Method{Spec: workerListSeriesSpec(), Handler: adapter.listSeries},
+		connect.Method{Spec: workerReportSpec(), Handler: adapter.report},
+		connect.Method{Spec: workerProposeMetaSpec(), Handler: adapter.proposeMeta},
+		connect.Method{Spec: workerReportsSpec(), Handler: adapter.reports},
+		connect.Method{Spec: workerShardsSpec(), Handler: adapter.shards},
+		connect.Method{Spec: workerFlushSpec(), Handler: adapter.flush},
+		connect.Method{Spec: workerDigestSpec(), Handler: adapter.digest},
+		connect.Method{Spec: workerQueriesSpec(), Handler: adapter.queries},
+		connect.Method{Spec: workerReadManifestSpec(), Handler: adapter.readManifest},
+		connect.Method{Spec: workerEndQuerySpec(), Handler: adapter.endQuery},
+		connect.Method{Spec: workerRulesSpec(), Handler: adapter.rules},
+		connect.Method{Spec: workerTargetsSpec(), Handler: adapter.targets},
+		connect.Method{Spec: workerMetricsSpec(), Handler: adapter.metrics},
+		connect.Method{Spec: workerOwnershipSpec(), Handler: adapter.ownership},
+		connect.Method{Spec: workerTestAlertSpec(), Handler: adapter.testAlert},
+		connect.Method{Spec: workerAlertsSpec(), Handler: adapter.alerts},
+		connect.Method{Spec: workerOutboxSpec(), Handler: adapter.outbox},
+		connect.Method{Spec: workerObserveSendersSpec(), Handler: adapter.observeSenders},
 	)
-	workerSamplesHandler := connect.NewServerStreamHandlerSimple(
-		WorkerSamplesProcedure,
-		svc.Samples,
-		connect.WithSchema(workerMethods.ByName("Samples")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerPlanPageHandler := connect.NewUnaryHandlerSimple(
-		WorkerPlanPageProcedure,
-		svc.PlanPage,
-		connect.WithSchema(workerMethods.ByName("PlanPage")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerSweepHandler := connect.NewUnaryHandlerSimple(
-		WorkerSweepProcedure,
-		svc.Sweep,
-		connect.WithSchema(workerMethods.ByName("Sweep")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerLatestHandler := connect.NewUnaryHandlerSimple(
-		WorkerLatestProcedure,
-		svc.Latest,
-		connect.WithSchema(workerMethods.ByName("Latest")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerListSeriesHandler := connect.NewUnaryHandlerSimple(
-		WorkerListSeriesProcedure,
-		svc.ListSeries,
-		connect.WithSchema(workerMethods.ByName("ListSeries")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerReportHandler := connect.NewUnaryHandlerSimple(
-		WorkerReportProcedure,
-		svc.Report,
-		connect.WithSchema(workerMethods.ByName("Report")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerProposeMetaHandler := connect.NewUnaryHandlerSimple(
-		WorkerProposeMetaProcedure,
-		svc.ProposeMeta,
-		connect.WithSchema(workerMethods.ByName("ProposeMeta")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerReportsHandler := connect.NewUnaryHandlerSimple(
-		WorkerReportsProcedure,
-		svc.Reports,
-		connect.WithSchema(workerMethods.ByName("Reports")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerShardsHandler := connect.NewUnaryHandlerSimple(
-		WorkerShardsProcedure,
-		svc.Shards,
-		connect.WithSchema(workerMethods.ByName("Shards")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerFlushHandler := connect.NewUnaryHandlerSimple(
-		WorkerFlushProcedure,
-		svc.Flush,
-		connect.WithSchema(workerMethods.ByName("Flush")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerDigestHandler := connect.NewUnaryHandlerSimple(
-		WorkerDigestProcedure,
-		svc.Digest,
-		connect.WithSchema(workerMethods.ByName("Digest")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerQueriesHandler := connect.NewUnaryHandlerSimple(
-		WorkerQueriesProcedure,
-		svc.Queries,
-		connect.WithSchema(workerMethods.ByName("Queries")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerReadManifestHandler := connect.NewUnaryHandlerSimple(
-		WorkerReadManifestProcedure,
-		svc.ReadManifest,
-		connect.WithSchema(workerMethods.ByName("ReadManifest")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerEndQueryHandler := connect.NewUnaryHandlerSimple(
-		WorkerEndQueryProcedure,
-		svc.EndQuery,
-		connect.WithSchema(workerMethods.ByName("EndQuery")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerRulesHandler := connect.NewUnaryHandlerSimple(
-		WorkerRulesProcedure,
-		svc.Rules,
-		connect.WithSchema(workerMethods.ByName("Rules")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerTargetsHandler := connect.NewUnaryHandlerSimple(
-		WorkerTargetsProcedure,
-		svc.Targets,
-		connect.WithSchema(workerMethods.ByName("Targets")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerMetricsHandler := connect.NewUnaryHandlerSimple(
-		WorkerMetricsProcedure,
-		svc.Metrics,
-		connect.WithSchema(workerMethods.ByName("Metrics")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerOwnershipHandler := connect.NewUnaryHandlerSimple(
-		WorkerOwnershipProcedure,
-		svc.Ownership,
-		connect.WithSchema(workerMethods.ByName("Ownership")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerTestAlertHandler := connect.NewUnaryHandlerSimple(
-		WorkerTestAlertProcedure,
-		svc.TestAlert,
-		connect.WithSchema(workerMethods.ByName("TestAlert")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerAlertsHandler := connect.NewUnaryHandlerSimple(
-		WorkerAlertsProcedure,
-		svc.Alerts,
-		connect.WithSchema(workerMethods.ByName("Alerts")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerOutboxHandler := connect.NewUnaryHandlerSimple(
-		WorkerOutboxProcedure,
-		svc.Outbox,
-		connect.WithSchema(workerMethods.ByName("Outbox")),
-		connect.WithHandlerOptions(opts...),
-	)
-	workerObserveSendersHandler := connect.NewUnaryHandlerSimple(
-		WorkerObserveSendersProcedure,
-		svc.ObserveSenders,
-		connect.WithSchema(workerMethods.ByName("ObserveSenders")),
-		connect.WithHandlerOptions(opts...),
-	)
-	return "/raftmetrics.worker.v1.Worker/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case WorkerPartialsProcedure:
-			workerPartialsHandler.ServeHTTP(w, r)
-		case WorkerSamplesProcedure:
-			workerSamplesHandler.ServeHTTP(w, r)
-		case WorkerPlanPageProcedure:
-			workerPlanPageHandler.ServeHTTP(w, r)
-		case WorkerSweepProcedure:
-			workerSweepHandler.ServeHTTP(w, r)
-		case WorkerLatestProcedure:
-			workerLatestHandler.ServeHTTP(w, r)
-		case WorkerListSeriesProcedure:
-			workerListSeriesHandler.ServeHTTP(w, r)
-		case WorkerReportProcedure:
-			workerReportHandler.ServeHTTP(w, r)
-		case WorkerProposeMetaProcedure:
-			workerProposeMetaHandler.ServeHTTP(w, r)
-		case WorkerReportsProcedure:
-			workerReportsHandler.ServeHTTP(w, r)
-		case WorkerShardsProcedure:
-			workerShardsHandler.ServeHTTP(w, r)
-		case WorkerFlushProcedure:
-			workerFlushHandler.ServeHTTP(w, r)
-		case WorkerDigestProcedure:
-			workerDigestHandler.ServeHTTP(w, r)
-		case WorkerQueriesProcedure:
-			workerQueriesHandler.ServeHTTP(w, r)
-		case WorkerReadManifestProcedure:
-			workerReadManifestHandler.ServeHTTP(w, r)
-		case WorkerEndQueryProcedure:
-			workerEndQueryHandler.ServeHTTP(w, r)
-		case WorkerRulesProcedure:
-			workerRulesHandler.ServeHTTP(w, r)
-		case WorkerTargetsProcedure:
-			workerTargetsHandler.ServeHTTP(w, r)
-		case WorkerMetricsProcedure:
-			workerMetricsHandler.ServeHTTP(w, r)
-		case WorkerOwnershipProcedure:
-			workerOwnershipHandler.ServeHTTP(w, r)
-		case WorkerTestAlertProcedure:
-			workerTestAlertHandler.ServeHTTP(w, r)
-		case WorkerAlertsProcedure:
-			workerAlertsHandler.ServeHTTP(w, r)
-		case WorkerOutboxProcedure:
-			workerOutboxHandler.ServeHTTP(w, r)
-		case WorkerObserveSendersProcedure:
-			workerObserveSendersHandler.ServeHTTP(w, r)
-		default:
-			http.NotFound(w, r)
-		}
-	})
+}
+
+// WorkerSamplesServerStream is the server stream for the Worker's Samples RPC.
+type WorkerSamplesServerStream struct {
+	stream connect.ServerStream
+}
+
+// SendHeaders flushes the response headers without a message. The first Send does this implicitly.
+func (s WorkerSamplesServerStream) SendHeaders() error {
+	return s.stream.SendHeaders()
+}
+
+// Send sends a response message to the client.
+func (s WorkerSamplesServerStream) Send(res *SamplesResponse) error {
+	return s.stream.Send(res)
 }
 
 // UnimplementedWorkerHandler returns CodeUnimplemented from all methods.
 type UnimplementedWorkerHandler struct{}
 
 func (UnimplementedWorkerHandler) Partials(context.Context, *PartialsRequest) (*PartialsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Partials is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Partials is not implemented")
 }
 
-func (UnimplementedWorkerHandler) Samples(context.Context, *SamplesRequest, *connect.ServerStream[SamplesResponse]) error {
-	return connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Samples is not implemented"))
+func (UnimplementedWorkerHandler) Samples(context.Context, *SamplesRequest, WorkerSamplesServerStream) error {
+	return connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Samples is not implemented")
 }
 
 func (UnimplementedWorkerHandler) PlanPage(context.Context, *PlanPageRequest) (*PlanPageResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.PlanPage is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.PlanPage is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Sweep(context.Context, *SweepRequest) (*SweepResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Sweep is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Sweep is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Latest(context.Context, *LatestRequest) (*LatestResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Latest is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Latest is not implemented")
 }
 
 func (UnimplementedWorkerHandler) ListSeries(context.Context, *ListSeriesRequest) (*ListSeriesResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ListSeries is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.ListSeries is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Report(context.Context, *ReportRequest) (*ReportResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Report is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Report is not implemented")
 }
 
 func (UnimplementedWorkerHandler) ProposeMeta(context.Context, *ProposeMetaRequest) (*ProposeMetaResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ProposeMeta is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.ProposeMeta is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Reports(context.Context, *ReportsRequest) (*ReportsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Reports is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Reports is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Shards(context.Context, *ShardsRequest) (*ShardsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Shards is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Shards is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Flush(context.Context, *FlushRequest) (*FlushResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Flush is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Flush is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Digest(context.Context, *DigestRequest) (*DigestResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Digest is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Digest is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Queries(context.Context, *QueriesRequest) (*QueriesResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Queries is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Queries is not implemented")
 }
 
 func (UnimplementedWorkerHandler) ReadManifest(context.Context, *ReadManifestRequest) (*ReadManifestResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ReadManifest is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.ReadManifest is not implemented")
 }
 
 func (UnimplementedWorkerHandler) EndQuery(context.Context, *EndQueryRequest) (*EndQueryResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.EndQuery is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.EndQuery is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Rules(context.Context, *RulesRequest) (*RulesResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Rules is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Rules is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Targets(context.Context, *TargetsRequest) (*TargetsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Targets is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Targets is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Metrics(context.Context, *MetricsRequest) (*MetricsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Metrics is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Metrics is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Ownership is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Ownership is not implemented")
 }
 
 func (UnimplementedWorkerHandler) TestAlert(context.Context, *TestAlertRequest) (*TestAlertResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.TestAlert is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.TestAlert is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Alerts(context.Context, *AlertsRequest) (*AlertsResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Alerts is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Alerts is not implemented")
 }
 
 func (UnimplementedWorkerHandler) Outbox(context.Context, *OutboxRequest) (*OutboxResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.Outbox is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.Outbox is not implemented")
 }
 
 func (UnimplementedWorkerHandler) ObserveSenders(context.Context, *ObserveSendersRequest) (*ObserveSendersResponse, error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("raftmetrics.worker.v1.Worker.ObserveSenders is not implemented"))
+	return nil, connect.NewError(connect.CodeUnimplemented, "raftmetrics.worker.v1.Worker.ObserveSenders is not implemented")
+}
+
+type workerClient struct {
+	client *connect.Client
+}
+
+func (c *workerClient) Partials(ctx context.Context, req *PartialsRequest) (*PartialsResponse, error) {
+	var res PartialsResponse
+	if err := c.client.CallUnary(ctx, workerPartialsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Samples(ctx context.Context, req *SamplesRequest) (WorkerSamplesClientStream, error) {
+	stream, err := c.client.CallServerStream(ctx, workerSamplesSpec(), req)
+	if err != nil {
+		return WorkerSamplesClientStream{}, err
+	}
+	return WorkerSamplesClientStream{stream: stream}, nil
+}
+
+func (c *workerClient) PlanPage(ctx context.Context, req *PlanPageRequest) (*PlanPageResponse, error) {
+	var res PlanPageResponse
+	if err := c.client.CallUnary(ctx, workerPlanPageSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Sweep(ctx context.Context, req *SweepRequest) (*SweepResponse, error) {
+	var res SweepResponse
+	if err := c.client.CallUnary(ctx, workerSweepSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Latest(ctx context.Context, req *LatestRequest) (*LatestResponse, error) {
+	var res LatestResponse
+	if err := c.client.CallUnary(ctx, workerLatestSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) ListSeries(ctx context.Context, req *ListSeriesRequest) (*ListSeriesResponse, error) {
+	var res ListSeriesResponse
+	if err := c.client.CallUnary(ctx, workerListSeriesSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Report(ctx context.Context, req *ReportRequest) (*ReportResponse, error) {
+	var res ReportResponse
+	if err := c.client.CallUnary(ctx, workerReportSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) ProposeMeta(ctx context.Context, req *ProposeMetaRequest) (*ProposeMetaResponse, error) {
+	var res ProposeMetaResponse
+	if err := c.client.CallUnary(ctx, workerProposeMetaSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Reports(ctx context.Context, req *ReportsRequest) (*ReportsResponse, error) {
+	var res ReportsResponse
+	if err := c.client.CallUnary(ctx, workerReportsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Shards(ctx context.Context, req *ShardsRequest) (*ShardsResponse, error) {
+	var res ShardsResponse
+	if err := c.client.CallUnary(ctx, workerShardsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Flush(ctx context.Context, req *FlushRequest) (*FlushResponse, error) {
+	var res FlushResponse
+	if err := c.client.CallUnary(ctx, workerFlushSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Digest(ctx context.Context, req *DigestRequest) (*DigestResponse, error) {
+	var res DigestResponse
+	if err := c.client.CallUnary(ctx, workerDigestSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Queries(ctx context.Context, req *QueriesRequest) (*QueriesResponse, error) {
+	var res QueriesResponse
+	if err := c.client.CallUnary(ctx, workerQueriesSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) ReadManifest(ctx context.Context, req *ReadManifestRequest) (*ReadManifestResponse, error) {
+	var res ReadManifestResponse
+	if err := c.client.CallUnary(ctx, workerReadManifestSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) EndQuery(ctx context.Context, req *EndQueryRequest) (*EndQueryResponse, error) {
+	var res EndQueryResponse
+	if err := c.client.CallUnary(ctx, workerEndQuerySpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Rules(ctx context.Context, req *RulesRequest) (*RulesResponse, error) {
+	var res RulesResponse
+	if err := c.client.CallUnary(ctx, workerRulesSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Targets(ctx context.Context, req *TargetsRequest) (*TargetsResponse, error) {
+	var res TargetsResponse
+	if err := c.client.CallUnary(ctx, workerTargetsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Metrics(ctx context.Context, req *MetricsRequest) (*MetricsResponse, error) {
+	var res MetricsResponse
+	if err := c.client.CallUnary(ctx, workerMetricsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Ownership(ctx context.Context, req *OwnershipRequest) (*OwnershipResponse, error) {
+	var res OwnershipResponse
+	if err := c.client.CallUnary(ctx, workerOwnershipSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) TestAlert(ctx context.Context, req *TestAlertRequest) (*TestAlertResponse, error) {
+	var res TestAlertResponse
+	if err := c.client.CallUnary(ctx, workerTestAlertSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Alerts(ctx context.Context, req *AlertsRequest) (*AlertsResponse, error) {
+	var res AlertsResponse
+	if err := c.client.CallUnary(ctx, workerAlertsSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) Outbox(ctx context.Context, req *OutboxRequest) (*OutboxResponse, error) {
+	var res OutboxResponse
+	if err := c.client.CallUnary(ctx, workerOutboxSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+func (c *workerClient) ObserveSenders(ctx context.Context, req *ObserveSendersRequest) (*ObserveSendersResponse, error) {
+	var res ObserveSendersResponse
+	if err := c.client.CallUnary(ctx, workerObserveSendersSpec(), req, &res); err != nil {
+		return nil, err
+	}
+	return &res, nil
+}
+
+type workerHandler struct{ svc WorkerHandler }
+
+func (h workerHandler) partials(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req PartialsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Partials(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) samples(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req SamplesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	return h.svc.Samples(ctx, &req, WorkerSamplesServerStream{stream: stream})
+}
+
+func (h workerHandler) planPage(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req PlanPageRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.PlanPage(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) sweep(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req SweepRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Sweep(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) latest(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req LatestRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Latest(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) listSeries(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ListSeriesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.ListSeries(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) report(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ReportRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Report(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) proposeMeta(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ProposeMetaRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.ProposeMeta(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) reports(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ReportsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Reports(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) shards(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ShardsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Shards(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) flush(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req FlushRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Flush(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) digest(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req DigestRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Digest(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) queries(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req QueriesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Queries(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) readManifest(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ReadManifestRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.ReadManifest(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) endQuery(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req EndQueryRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.EndQuery(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) rules(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req RulesRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Rules(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) targets(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req TargetsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Targets(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) metrics(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req MetricsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Metrics(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) ownership(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req OwnershipRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Ownership(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) testAlert(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req TestAlertRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.TestAlert(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) alerts(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req AlertsRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Alerts(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) outbox(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req OutboxRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.Outbox(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
+}
+
+func (h workerHandler) observeSenders(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+	var req ObserveSendersRequest
+	if err := stream.Receive(&req); err != nil {
+		return err
+	}
+	res, err := h.svc.ObserveSenders(ctx, &req)
+	if err != nil {
+		return err
+	}
+	return stream.Send(res)
 }

@@ -29,7 +29,7 @@ func TestComputedArgumentsAreBounded(t *testing.T) {
 	f("FROM aggregate('cpu', group_by := repeat(',', 6000000))", "exceed 16 MiB")
 	f("FROM aggregate('cpu', group_by := repeat(',', 2000000))", "group_by: is 2000000 bytes long")
 	f(`FROM aggregate('cpu', "match.host" := repeat('a|', 2000000))`, "too many alternatives")
-	f(`FROM aggregate('cpu', "match.a" := repeat('\pL', 3300), "match.b" := repeat('\pL', 3300))`, "Unicode classes")
+	f(`FROM aggregate('cpu', "match.a" := repeat('\pL', 2000), "match.b" := repeat('\pL', 2000))`, "Unicode classes")
 	f("SELECT error(repeat('x', 3000000) || 'end')", "xxend")
 
 	var hosts []string

@@ -19,7 +19,7 @@ const (
 	perPattern      = 2 << 10
 	perState        = 64
 	perOperator     = 256
-	perUnicodeClass = 12 << 10
+	perUnicodeClass = 20 << 10
 	perCopiedRange  = 12
 )
 
