@@ -22,10 +22,11 @@ import (
 const familySamplesMax = 1000
 
 // Negotiate returns the format that a request accepts. OpenMetrics is not offered, since it requires metric types.
+// Version 1.0.0 of the text format is, because Prometheus allows UTF-8 names in it but not in 0.0.4.
 func Negotiate(header http.Header) expfmt.Format {
 	return expfmt.NegotiateAccept(header, expfmt.NewFormat(expfmt.TypeProtoDelim),
 		expfmt.NewFormat(expfmt.TypeProtoText), expfmt.NewFormat(expfmt.TypeProtoCompact),
-		expfmt.NewFormat(expfmt.TypeTextPlain))
+		expfmt.NewFormat(expfmt.TypeTextPlain), expfmt.FmtText_1_0_0)
 }
 
 // Write reorders samples by metric and encodes them. Each gets the external labels that it lacks. The text format

@@ -68,6 +68,15 @@ up{A="1",instance="a",region="us"} 1 1
 	}
 }
 
+func TestPrometheusGetsNamesUnescaped(t *testing.T) {
+	const byDefault = "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.7," +
+		"application/openmetrics-text;version=0.0.1;q=0.6,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.5," +
+		"text/plain;version=0.0.4;q=0.4,*/*;q=0.3"
+	if got := write(t, byDefault, mixed); !strings.Contains(got, `{"cpu.load",`) {
+		t.Errorf("a name is escaped in\n%s", got)
+	}
+}
+
 // scrape returns the native histograms that Prometheus' parser finds, and the number of floats.
 func scrape(t *testing.T, body string) (histograms []string, floats int) {
 	t.Helper()
