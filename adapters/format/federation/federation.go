@@ -148,7 +148,7 @@ func spansOf(spans []histogram.Span) (converted []*dto.BucketSpan) {
 
 // classic converts a histogram with custom buckets. The bucket +Inf follows from the count.
 func classic(h *histogram.FloatHistogram) *dto.Histogram {
-	counts := make([]float64, len(h.CustomValues))
+	counts := make([]float64, len(h.CustomValues)+1)
 	for it := h.PositiveBucketIterator(); it.Next(); {
 		if bucket := it.At(); int(bucket.Index) < len(counts) {
 			counts[bucket.Index] = bucket.Count
@@ -160,6 +160,10 @@ func classic(h *histogram.FloatHistogram) *dto.Histogram {
 		total += counts[i]
 		bucket := &dto.Bucket{UpperBound: new(bound), CumulativeCountFloat: new(total)}
 		converted.Bucket = append(converted.Bucket, bucket)
+	}
+	// Rounding can leave the count of a computed histogram below its buckets, which the receiver would reject.
+	if total += counts[len(h.CustomValues)]; total > h.Count {
+		converted.SampleCountFloat = new(total)
 	}
 	return converted
 }

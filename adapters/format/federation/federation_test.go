@@ -121,3 +121,14 @@ func TestLargeFamily(t *testing.T) {
 		t.Errorf("want one TYPE line and %d samples in %.200s", len(samples), text)
 	}
 }
+
+func TestCountIsNotBelowBuckets(t *testing.T) {
+	rates := promql.Vector{{Metric: labels.FromStrings("__name__", "size"), T: 1, H: &histogram.FloatHistogram{
+		Schema: histogram.CustomBucketsSchema, Count: 0.3, CustomValues: []float64{1, 2},
+		PositiveSpans: []histogram.Span{{Length: 2}}, PositiveBuckets: []float64{0.1, 0.2},
+	}}}
+	const want = `size_count{region="eu",instance=""} 0.30000000000000004 1`
+	if got := write(t, "", rates); !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %s", got, want)
+	}
+}
