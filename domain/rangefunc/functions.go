@@ -159,7 +159,11 @@ func (w *window) quantile() float64 {
 	if weight == 0 {
 		return lower
 	}
-	return lower*(1-weight) + extremeOf(w.scratch[int(rank)+1:], false)*weight
+	upper := extremeOf(w.scratch[int(rank)+1:], false)
+	if math.Float64bits(lower) == math.Float64bits(upper) { // Interpolating could round or underflow.
+		return lower
+	}
+	return lower*(1-weight) + upper*weight
 }
 
 // variance returns the population variance by Welford's method with compensated sums. PromQL uses the same method;

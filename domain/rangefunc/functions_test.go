@@ -46,6 +46,21 @@ func TestFunctions(t *testing.T) {
 	f(rangefunc.Rate, 0, line, 2)
 }
 
+func TestQuantileOfEqualValuesIsExact(t *testing.T) {
+	for _, want := range []float64{math.SmallestNonzeroFloat64, 0.1, 92.1} {
+		for _, quantile := range []float64{0.1, 0.5, 0.9, 0.99} {
+			q := newQuery(t, 0, 1, rangefunc.Part{
+				Function: rangefunc.QuantileOverTime, Parameter: quantile, Range: 4 * time.Second, First: 4000,
+				Aggregation: rangefunc.Max,
+			})
+			result, err := rangefunc.Compute(q, rawdata.Result{{seriesOf(t, "m", want, want, want, want)}}, never)
+			if got := valuesOf(t, q, result, 0)["[]"]; err != nil || len(got) != 1 || got[0] != want {
+				t.Errorf("quantile %v: %v, %v, want %v", quantile, got, err, want)
+			}
+		}
+	}
+}
+
 // TestRollupsEqualTheirSamples replaces random hours by rollups, wherever SplitsHour allows it.
 func TestRollupsEqualTheirSamples(t *testing.T) {
 	const hour, perHour, hours = 3600_000_000, 4, 60
