@@ -102,6 +102,9 @@ func (g *generator) exponential() *metrics.ExponentialHistogramDataPoint {
 		Exemplars: several(g, 2, g.exemplar),
 		Scale:     int32(g.IntN(25)) - 4, ZeroCount: g.Uint64N(3),
 	}
+	if p.GetZeroCount() == 2 {
+		p.ZeroThreshold = 1e-9
+	}
 	p.Count = p.GetZeroCount()
 	buckets := func() *metrics.ExponentialHistogramDataPoint_Buckets {
 		b := &metrics.ExponentialHistogramDataPoint_Buckets{

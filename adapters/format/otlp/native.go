@@ -1,6 +1,8 @@
 package otlp
 
 import (
+	"math"
+
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
@@ -12,8 +14,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// zeroThreshold is the width of the zero bucket of an exponential histogram.
-const zeroThreshold = 1e-128
+// zeroThresholdDefault is the width of the zero bucket of an exponential histogram that states none. Prometheus takes
+// 0, but stored series have this width, and PromQL reads a narrower one as a counter reset.
+const zeroThresholdDefault = 1e-128
 
 // BucketsMax bounds the buckets of a histogram. The empty ones of an exponential histogram do not count.
 const BucketsMax = 1 << 16
@@ -35,7 +38,10 @@ func (d *Decoder) addExponential(name string, p *metrics.ExponentialHistogramDat
 	}
 	h := &histogram.Histogram{
 		Schema: p.GetScale(), Count: p.GetCount(), Sum: p.GetSum(), ZeroCount: p.GetZeroCount(),
-		ZeroThreshold: zeroThreshold,
+		ZeroThreshold: zeroThresholdDefault,
+	}
+	if width := p.GetZeroThreshold(); width > 0 && !math.IsInf(width, 1) {
+		h.ZeroThreshold = width
 	}
 	// OpenTelemetry indexes buckets by their lower bound, Prometheus by their upper bound.
 	h.PositiveSpans, h.PositiveBuckets = buckets(p.GetPositive().GetOffset()+1, p.GetPositive().GetBucketCounts())

@@ -77,6 +77,9 @@ func (a translated) Append(
 	if err != nil {
 		return 0, err
 	}
+	if h != nil && !h.UsesCustomBuckets() && h.ZeroThreshold == 0 {
+		h.ZeroThreshold = 1e-128 // an intended difference; see zeroThresholdDefault
+	}
 	switch {
 	case h == nil:
 		err = a.batch.Number(series, at, number, 0)
