@@ -2,10 +2,12 @@ package ruleengine
 
 import (
 	"context"
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/schema"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -38,13 +40,13 @@ func (e *Engine) Alert(ctx context.Context, g *rule.Group, r *rule.Rule, at time
 	for _, f := range found {
 		expand := t.expander(ctx, f)
 		a := rule.Alert{Labels: f.Metric.Map(), Annotations: make(map[string]string, len(r.Annotations)), Value: f.F}
-		delete(a.Labels, model.MetricNameLabel)
 		for key, text := range r.Labels {
 			a.Labels[key] = expand(text)
 			if a.Labels[key] == "" {
 				delete(a.Labels, key)
 			}
 		}
+		maps.DeleteFunc(a.Labels, func(name, _ string) bool { return schema.IsMetadataLabel(name) })
 		a.Labels[model.AlertNameLabel] = r.Alert
 		for key, text := range r.Annotations {
 			a.Annotations[key] = expand(text)
