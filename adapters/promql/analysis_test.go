@@ -40,6 +40,9 @@ func TestUnitOf(t *testing.T) {
 	f(`a_count / a_sum`, Unit{})
 	f(`rate(a[1m]) / 1024`, Unit{})
 	f(`a > bool 0`, Unit{})
+	f(`a bitand 4`, Unit{})
+	f(`(a_sum bitor 1) / a_count`, Unit{})
+	f(`bitxor`, Unit{}, "bitxor")
 	f(`COUNT(a)`, Unit{})
 	f(`{job="a"}`, Unit{})
 }
