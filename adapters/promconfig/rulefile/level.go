@@ -1,6 +1,7 @@
 package rulefile
 
 import (
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/dialect"
@@ -13,8 +14,9 @@ type ClusterView interface {
 	State() *cluster.State
 }
 
-var errAggregateLevel = fault.New(fault.Conflict, "upgrade_needed",
-	"a stored rule with aggregate() needs format level 8, since the last release would skip its whole file; "+
+var errLevel = fault.New(fault.Conflict, "upgrade_needed",
+	"a stored rule with aggregate(), a bitwise operator, or an unquoted name with dots or non-ASCII letters needs "+
+		"format level 8, since the last release would skip its whole file; "+
 		"once all nodes run this version, run `raftmetrics upgrade`")
 
 // checkLevel returns an error if the cluster cannot store a valid file yet.
@@ -26,12 +28,12 @@ func (p Parser) checkLevel(name string, content []byte) error {
 		return nil
 	}
 	if Check(name, content, portableParser{p.Enabled.Parser()}) != nil {
-		return errAggregateLevel
+		return errLevel
 	}
 	return nil
 }
 
-// portableParser rejects calls of aggregate().
+// portableParser rejects the expressions that the last release cannot parse.
 type portableParser struct{ parser.Parser }
 
 // ParseExpr implements parser.Parser.
@@ -40,11 +42,39 @@ func (p portableParser) ParseExpr(text string) (parser.Expr, error) {
 	if err != nil {
 		return nil, err //nolint:wrapcheck // a decorator
 	}
+	if hasUnquotedUTF8Name(text) {
+		return nil, errLevel
+	}
 	parser.Inspect(expression, func(n parser.Node, _ []parser.Node) error {
-		if call, ok := n.(*parser.Call); ok && call.Func.Name == dialect.Aggregate {
-			err = errAggregateLevel
+		if !isPortable(n) {
+			err = errLevel
 		}
 		return err
 	})
 	return expression, err
+}
+
+func isPortable(node parser.Node) bool {
+	switch n := node.(type) {
+	case *parser.Call:
+		return n.Func.Name != dialect.Aggregate
+	case *parser.BinaryExpr:
+		return n.Op != parser.BITAND && n.Op != parser.BITOR && n.Op != parser.BITXOR
+	default:
+		return true
+	}
+}
+
+// hasUnquotedUTF8Name reads the tokens of an expression, because its tree does not say which names were quoted.
+func hasUnquotedUTF8Name(text string) bool {
+	lexer := parser.Lex(text)
+	var item parser.Item
+	for item.Typ != parser.EOF && item.Typ != parser.ERROR {
+		lexer.NextItem(&item)
+		isName := item.Typ == parser.IDENTIFIER || item.Typ == parser.METRIC_IDENTIFIER
+		if isName && !model.LegacyValidation.IsValidMetricName(item.Val) {
+			return true
+		}
+	}
+	return false
 }

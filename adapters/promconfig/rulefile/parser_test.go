@@ -23,7 +23,7 @@ type viewOf struct{ state *cluster.State }
 
 func (v viewOf) State() *cluster.State { return v.state }
 
-func TestStoredRulesWithAggregateNeedLevel8(t *testing.T) {
+func TestStoredRulesWithNewSyntaxNeedLevel8(t *testing.T) {
 	f := func(level cluster.FormatLevel, expression, want string) {
 		t.Helper()
 		state := new(cluster.State)
@@ -38,6 +38,11 @@ func TestStoredRulesWithAggregateNeedLevel8(t *testing.T) {
 	}
 	f(7, `max_over_time(aggregate(m[5m], "p95")[2m:]) > 1`, "raftmetrics upgrade")
 	f(7, `max(aggregate{aggregate="aggregate("})`, "")
+	for _, expression := range []string{`a bitand 1`, `a.b:c`, `größe`, `a{b.c="d"}`, `sum by (b.c) (rate(a[5m]))`} {
+		f(7, expression, "raftmetrics upgrade")
+		f(8, expression, "")
+	}
+	f(7, `sum by ("b.c", bitor) (rate({"a.b", "b.c"="d.e"}[5m])) > 0.5 * bitand * a:b # a.b`, "")
 	f(8, `aggregate(m[5m], "p95", "group_by=a") > 1`, "")
 	f(8, `aggregate(m[5m], "share")`, "where: is missing")
 	f(8, `aggregate(m[5m], "share", "where=status>=500")`, "status=~5..")
