@@ -19,6 +19,20 @@ func TestExperimentalRulesNeedTheirFeature(t *testing.T) {
 	}
 }
 
+func TestMetadataOfRulesIsRejected(t *testing.T) {
+	f := func(fields string, isRejected bool) {
+		t.Helper()
+		text := "groups: [{name: g, rules: [{record: a, expr: up, " + fields + "}]}]"
+		_, err := rulefile.Parse("a", []byte(text), rulefile.Defaults{})
+		if (err != nil) != isRejected || err != nil && !strings.Contains(err.Error(), "metadata is not supported") {
+			t.Errorf("%s: %v", fields, err)
+		}
+	}
+	f("metadata: {type: gauge}", true)
+	f("metadata: null", true)
+	f("labels: {metadata: a}", false)
+}
+
 type viewOf struct{ state *cluster.State }
 
 func (v viewOf) State() *cluster.State { return v.state }

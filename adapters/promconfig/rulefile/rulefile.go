@@ -2,6 +2,7 @@
 package rulefile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql/parser"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/rulegroups"
 	"github.com/raftmetrics/raftmetrics/adapters/format/yamlhint"
@@ -44,6 +46,9 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 		d.Interval = rulegroups.IntervalDefault
 	}
 	file, errs := rulefmt.Parse(text, false, model.UTF8Validation, expressions, slog.New(slog.DiscardHandler))
+	if len(errs) == 0 {
+		errs = rejectMetadata(text)
+	}
 	if len(errs) > 0 {
 		errs = errs[:min(len(errs), mistakesMax)]
 		// The parser decodes a file twice and reports each mistake twice, differing only in the case of a type name.
@@ -78,6 +83,32 @@ func parse(name string, text []byte, d Defaults, expressions parser.Parser) ([]r
 		groups = append(groups, group)
 	}
 	return groups, nil
+}
+
+// rejectMetadata returns an error for each rule of a valid file that has the field metadata. It would have no effect,
+// and the last release skips a file that has it, even with an empty value.
+func rejectMetadata(text []byte) (errs []error) {
+	if !bytes.Contains(text, []byte("metadata")) {
+		return nil
+	}
+	var file struct {
+		Groups []struct {
+			Name  string
+			Rules []struct{ Metadata yaml.Node }
+		}
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		return []error{err}
+	}
+	for _, g := range file.Groups {
+		for i := range g.Rules {
+			if n := &g.Rules[i].Metadata; !n.IsZero() {
+				errs = append(errs, fmt.Errorf("%d:%d: group %q, rule %d: metadata is not supported; remove it",
+					n.Line, n.Column, g.Name, i+1))
+			}
+		}
+	}
+	return errs
 }
 
 // ParseWhole is Parse for files that users check or upload. It also rejects what Prometheus ignores with a warning:
