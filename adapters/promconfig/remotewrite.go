@@ -95,6 +95,8 @@ func (r *reader) skipQueueSettings(n *node, entry *config.RemoteWriteConfig) {
 		{queue, "capacity", "the backlog is on disk, up to REMOTE_WRITE_BACKLOG_LIMIT", false},
 		{queue, "min_shards", concurrency, false},
 		{queue, "max_shards", concurrency, false},
+		{queue, "shard_by_labels", concurrency, len(entry.QueueConfig.ShardByLabels) == 0},
+		{n, "mode", "requests name no mode, and no series is dropped for one", entry.Mode == ""},
 		{n, "failed_request_logging", "the log has the responses to rejected requests", !entry.FailedRequestLogging},
 		{n, "convert_nhcb_to_classic", "histograms are sent as they are stored", !entry.ConvertNHCBToClassic},
 	} {

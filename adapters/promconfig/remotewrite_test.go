@@ -24,6 +24,9 @@ func TestRemoteWrite(t *testing.T) {
 	}
 	f("[{name: a, url: 'http://a'}, {name: b, url: 'http://b', write_relabel_config: []}]", "a", "did you mean")
 	f("[{name: b, url: 'http://b', queue_config: {max_shards: 5}}]", "b", "line 1: max_shards has no effect")
+	f("[{name: b, url: 'http://b', queue_config: {shard_by_labels: [job]}}]", "b", "shard_by_labels has no effect")
+	f("[{name: b, url: 'http://b', protobuf_message: io.prometheus.write.v2.Request, mode: stateless}]", "b",
+		"mode has no effect")
 	f("[{name: c, url: 'http://u:hunter2@c/?token=hunter2', headers: {A: hunter2}}]", "c", "remote_write")
 	f("[{name: d, url: 'http://u:hunter2@d:x'}]", "c", "remote_write, line 1")
 	f("[{name: c, url: 'http://hunter2@c/hunter2?p=hunter2#hunter2'}]", "c", "url: http://c/(hidden)")
