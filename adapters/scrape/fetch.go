@@ -112,7 +112,8 @@ func acceptHeader(protocols []config.ScrapeProtocol, escaping model.EscapingSche
 	var header strings.Builder
 	for _, p := range protocols {
 		header.WriteString(config.ScrapeProtocolsHeaders[p])
-		if p == config.PrometheusText1_0_0 || p == config.OpenMetricsText1_0_0 || p == config.OpenMetricsText2_0_0 {
+		if p == config.PrometheusText1_0_0 || p == config.OpenMetricsText1_0_0 || p == config.OpenMetricsText2_0_0 ||
+			p == config.OpenMetricsText2_0_0_rc {
 			header.WriteString(";" + model.EscapingKey + "=" + escaping.String())
 		}
 		fmt.Fprintf(&header, ";q=0.%d,", weight)
