@@ -9,13 +9,14 @@ const patterns = Object.entries({
   variable: /\$(?:\{[\w:]*\}|\w*)/y,
   duration: /(?:\d+(?:ms|[smhdwy]))+/y,
   number: /0x[\da-f_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:e[+-]?\d+)?/iy,
-  word: /[a-z_:][\w:]*/iy,
+  word: /[\p{L}_:][\p{L}\w:.]*/uy,
   operator: /[=!]~|[=!<>]=|[-+*/%^<>=@]/y,
   punctuation: /[^]/uy,
 });
 
 const groupings = /^(by|without|on|ignoring|group_left|group_right)$/i;
 const keywords = /^(and|or|unless|atan2|offset|bool)$/i;
+const bitwise = /^bit(and|or|xor)$/i; // also valid as metric names
 const aggregations = /^(sum|avg|min|max|count|count_values|group|stddev|stdvar|topk|bottomk|quantile)$/i;
 const insignificant = ({ kind }) => kind === "space" || kind === "comment";
 
@@ -34,7 +35,7 @@ export function tokenize(text) {
     if (!insignificant(token)) previous = token;
   }
   significant(tokens).forEach((token, i, all) => {
-    if (token.kind === "word") token.kind = kindOfWord(token, all[i + 1]);
+    if (token.kind === "word") token.kind = kindOfWord(token, all[i - 1], all[i + 1]);
   });
   return tokens;
 }
@@ -55,9 +56,13 @@ function scopeAfter({ text }, previous, scope) {
   return ["}", "]", ")"].includes(text) ? "" : scope;
 }
 
-function kindOfWord({ text, scope }, next) {
+const endsOperand = ({ kind, text }) =>
+  ["metric", "number", "duration", "variable"].includes(kind) || [")", "}"].includes(text);
+
+function kindOfWord({ text, scope }, previous, next) {
   if (scope === "matchers" || scope === "grouping") return "label";
   if (groupings.test(text) || keywords.test(text)) return "keyword";
+  if (bitwise.test(text) && previous !== undefined && endsOperand(previous)) return "keyword";
   if (/^(inf|nan)$/i.test(text)) return "number";
   const called = next?.text === "(" || (aggregations.test(text) && groupings.test(next?.text));
   return called ? "function" : "metric";

@@ -103,7 +103,7 @@ export class Suggestions {
       const { kind, text = "", scope = "" } = tokens.at(-1) ?? {};
       if (kind === "comment") return null;
       if (kind === "string") return this.#labelValues(significant(tokens));
-      const word = /^[\w:$]+$/.test(text) && kind !== "punctuation" ? text : "";
+      const word = /^[\p{L}\w:.$]+$/u.test(text) && kind !== "punctuation" ? text : "";
       const start = before.length - word.length;
       if (scope === "range") return { start, choices: ranges };
       if (scope !== "") {
@@ -112,7 +112,7 @@ export class Suggestions {
         const keys = await Promise.all(metrics.map((metric) => this.keys(metric)));
         return { start, choices: asText([...new Set(keys.flat())].map(quoteLabel), "label") };
       }
-      if (before !== "" && !/^[a-z_:]/i.test(word)) return null;
+      if (before !== "" && !/^[\p{L}_:]/u.test(word)) return null;
       return { start, choices: [...await this.#metricChoices("metric"), ...written] };
     };
   }
