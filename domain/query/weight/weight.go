@@ -20,7 +20,7 @@ const (
 	perState        = 64
 	perOperator     = 256
 	perUnicodeClass = 20 << 10
-	perCopiedRange  = 12
+	perCopiedRange  = 14
 )
 
 // onePassStatesMax bounds the programs of which package regexp also builds a one-pass form. Each state of that has a
