@@ -21,7 +21,7 @@ var exactPackages = []string{
 var fusedAsInPromQL = []string{
 	"return slope*w.part.Parameter + intercept",
 	"weight := rank - math.Floor(rank)",
-	"return lower*(1-weight) + extremeOf(",
+	"return lower*(1-weight) + upper*weight",
 }
 
 // fusedInstruction matches a fused multiply-add in the compiler's listing, with its file and line.

@@ -47,11 +47,11 @@ func Load(folder string) ([]Series, error) {
 
 func read(name string) (Series, error) {
 	base := strings.TrimSuffix(filepath.Base(name), ".csv")
-	name, instance, ok := strings.CutLast(base, "_")
+	metric, instance, ok := strings.CutLast(base, "_")
 	if !ok {
 		return Series{}, fmt.Errorf("no instance in the name %s", base)
 	}
-	s := Series{Metric: name, Instance: instance}
+	s := Series{Metric: metric, Instance: instance}
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return Series{}, err
