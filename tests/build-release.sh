@@ -13,8 +13,11 @@ source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -f - -C "$source"
 cd "$source"
-# Up to 695281ac, the releases need the encoding/json of Go 1.26: that of 1.27 writes their timestamps as strings.
-export GOEXPERIMENT=nojsonv2
+# Up to 695281ac, timestamps have a method AppendText. Go 1.27's encoding/json calls it, and would store strings where
+# these releases, built with Go 1.26, store numbers.
+if grep -rq 'Timestamp) AppendText' domain; then
+	"$(go env GOROOT)/bin/gofmt" -w -r 'AppendText -> AppendString' adapters domain
+fi
 module=github.com/raftmetrics/raftmetrics
 flags="-w -X $module/bootstrap.tagged=release-${commit:0:12}"
 go build -ldflags "$flags -X $module/application/cluster/meta.supported=6" -o "$file-level6" .
