@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 
 	"github.com/raftmetrics/raftmetrics/application/command"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -174,6 +175,10 @@ func TestShuffledEventsAreStoredOnce(t *testing.T) {
 // them, until new events need no read; the stored ones are still found.
 func TestShuffledEventsNeedNoReads(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testShuffledEventsNeedNoReads) // On a slow machine, the reads would exceed their deadline.
+}
+
+func testShuffledEventsNeedNoReads(t *testing.T) {
 	const stored, batch, minutes = 200_000, 100, 40_000
 	f := func(series int, minuteOf func(id int) int) {
 		t.Helper()
