@@ -132,45 +132,58 @@ PEER = bin/victoria-metrics
 bin/victoria-metrics: ## build the VictoriaMetrics that benchmarks compare with
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics@v1.150.0
 
-# Prometheus 3, to compare with.
-PROMETHEUS ?= prometheus
-.PHONY: bench
-bench: bench-basic bench-peers bench-shapes bench-refresh bench-refresh-aged bench-everyday bench-sql ## measure everything in docs/performance.md
-	$(GO) test ./tests/cluster -run '^$$' -bench Failover -benchtime 20x
-	$(GO) run ./tests/bench/rules -prometheus $(PROMETHEUS)
-	$(GO) run ./tests/bench/targets -prometheus $(PROMETHEUS)
+# Each part of make bench measures the sections of docs/performance.md that name it. BENCH has further options of
+# tests/bench, such as -before bin/released.
+MEASURE = $(GO) run ./tests/bench -peer $(PEER)
+BENCHMARK = $(TEST) -timeout 30m -v -run '^$$' -benchtime 1x
+BENCH_PARTS = basic peers series loads queries refresh refresh-aged everyday sql events imports archive failover
+.PHONY: bench $(BENCH_PARTS:%=bench-%)
+bench: $(BENCH_PARTS:%=bench-%) ## measure the figures of docs/performance.md, in the parts below; needs an idle machine
 
-.PHONY: bench-basic
-bench-basic: build $(PEER) ## measure single requests beside etcd (apt install etcd-server), heavy panels and flushes
-	$(GO) run ./tests/bench -shapes basic -etcd etcd -peer $(PEER) $(BENCH)
+bench-basic: build $(PEER) ## single requests beside etcd (apt install etcd-server), heavy panels and flushes
+	$(MEASURE) -shapes basic -etcd etcd $(BENCH)
 
-.PHONY: bench-refresh
-bench-refresh: build $(PEER) ## measure new and refreshed dashboards and an SLO rule (the node in 512 MiB needs Docker)
-	$(GO) run ./tests/bench -shapes refresh -peer $(PEER) $(BENCH)
+bench-peers: build $(PEER) ## peak throughput and small queries, beside VictoriaMetrics
+	$(MEASURE) -loads 3 $(BENCH)
 
-.PHONY: bench-refresh-aged
+bench-series: build $(PEER) bin/prometheus ## 2 million active series, and a start after a kill
+	$(MEASURE) -shapes series,restart -series 2000000 -connections 4 -prometheus bin/prometheus $(BENCH)
+
+bench-loads: build $(PEER) ## typical loads by remote write, and OTLP
+	$(MEASURE) -shapes constant,year,dashboards,otlp $(BENCH)
+
+bench-queries: build $(PEER) ## PromQL over a month, and first charts of few of many hosts
+	$(MEASURE) -shapes month,hosts -rounds 3 $(BENCH)
+
+bench-refresh: build $(PEER) ## new and refreshed dashboards, and an SLO rule
+	$(MEASURE) -shapes refresh -ask one -rounds 3 $(BENCH)
+
 bench-refresh-aged: build $(PEER) ## the same for panels of replaced pods and of an archived year
-	$(GO) run ./tests/bench -shapes refresh-pods,refresh-year,refresh-year-s3,first-year -peer $(PEER) $(BENCH)
+	$(MEASURE) -shapes refresh-pods,refresh-year,first-year -ask one -rounds 3 -loads 2 $(BENCH)
 
-.PHONY: bench-everyday
-bench-everyday: build $(PEER) ## measure 0, 5 and 50 scraped hosts beside Prometheus and VictoriaMetrics, in 7 minutes
-	$(GO) run ./tests/bench -shapes everyday -peer $(PEER) -prometheus $(PROMETHEUS) $(BENCH)
+bench-everyday: build $(PEER) bin/prometheus ## 0, 5 and 50 scraped hosts, beside Prometheus and VictoriaMetrics
+	$(MEASURE) -shapes everyday -prometheus bin/prometheus $(BENCH)
+
+bench-sql: ## the same SQL in PostgreSQL (apt install postgresql)
+	$(BENCHMARK) ./tests/bench/tsbs -bench Statements
+
+bench-events: build $(PEER) ## shares and distinct counts, events with IDs beside PostgreSQL, and a year of meters
+	$(MEASURE) -shapes shares,shuffled -series 10000000 -rounds 3 $(BENCH)
+	$(BENCHMARK) ./tests/postgres -bench Events
+	$(BENCHMARK) ./tests/e2e -bench Meters
+
+bench-imports: ## imports of files, beside PostgreSQL and VictoriaMetrics (apt install postgresql victoria-metrics)
+	$(BENCHMARK) ./tests/e2e -bench 'Import$$|TableBesidePeers'
+
+bench-archive: ## the size of archived samples, and the cost of writing them
+	$(BENCHMARK) ./adapters/parquet -bench Bytes
+
+bench-failover: ## how long writes pause after a kill
+	$(BENCHMARK) ./tests/cluster -bench Failover -benchtime 20x
 
 .PHONY: bench-sending
 bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 10 minutes
-	$(TEST) -timeout 0 -v ./tests/differential -run '^$$' -bench Sending -benchtime 1x -reference $(CURDIR)/bin/prometheus $(BENCH)
-
-.PHONY: bench-sql
-bench-sql: ## run the same SQL against PostgreSQL (apt install postgresql), and print the ratios
-	$(GO) test ./tests/bench/tsbs -v -bench Statements -benchtime 1x -timeout 30m $(BENCH)
-
-.PHONY: bench-peers
-bench-peers: build $(PEER) ## run the same writes and queries against VictoriaMetrics, and print the ratios
-	$(GO) run ./tests/bench -peer $(PEER) -loads 5 $(BENCH)
-
-.PHONY: bench-shapes
-bench-shapes: build $(PEER) ## the same with realistic data shapes; BENCH='-shapes pace,year -scale 10' selects some
-	$(GO) run ./tests/bench -shapes all -peer $(PEER) $(BENCH)
+	$(BENCHMARK) ./tests/differential -bench Sending -reference $(CURDIR)/bin/prometheus
 
 SENDERS = docs/tutorials/send
 TYPED_PYTHON = $(SENDERS)/send.py tests/postgres/testdata/parameters.py
