@@ -138,7 +138,7 @@ MEASURE = $(GO) run ./tests/bench -peer $(PEER)
 BENCHMARK = $(TEST) -timeout 30m -v -run '^$$' -benchtime 1x
 BENCH_PARTS = basic peers series loads queries refresh refresh-aged everyday sql events imports archive failover
 .PHONY: bench $(BENCH_PARTS:%=bench-%)
-bench: $(BENCH_PARTS:%=bench-%) ## measure the figures of docs/performance.md, in the parts below; needs an idle machine
+bench: $(BENCH_PARTS:%=bench-%) ## measure the main figures of docs/performance.md, in the parts below; needs an idle machine
 
 bench-basic: build $(PEER) ## single requests beside etcd (apt install etcd-server), heavy panels and flushes
 	$(MEASURE) -shapes basic -etcd etcd $(BENCH)
