@@ -133,12 +133,12 @@ bin/victoria-metrics: ## build the VictoriaMetrics that benchmarks compare with
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics@v1.150.0
 
 # Each part of make bench measures the sections of docs/performance.md that name it. BENCH has further options of
-# tests/bench, such as -before bin/released.
+# tests/bench, such as -before bin/released. Go's benchmarks measure another version with BINARY='-binary /path'.
 MEASURE = $(GO) run ./tests/bench -peer $(PEER)
 BENCHMARK = $(TEST) -timeout 30m -v -run '^$$' -benchtime 1x
-BENCH_PARTS = basic peers series loads queries refresh refresh-aged everyday sql events imports archive failover
+BENCH_PARTS = basic peers series loads queries hosts refresh refresh-aged everyday sql events imports archive failover
 .PHONY: bench $(BENCH_PARTS:%=bench-%)
-bench: $(BENCH_PARTS:%=bench-%) ## measure the main figures of docs/performance.md, in the parts below; needs an idle machine
+bench: $(BENCH_PARTS:%=bench-%) ## measure the figures of docs/performance.md, in the parts below; needs an idle machine
 
 bench-basic: build $(PEER) ## single requests beside etcd (apt install etcd-server), heavy panels and flushes
 	$(MEASURE) -shapes basic -etcd etcd $(BENCH)
@@ -152,8 +152,17 @@ bench-series: build $(PEER) bin/prometheus ## 2 million active series, and a sta
 bench-loads: build $(PEER) ## typical loads by remote write, and OTLP
 	$(MEASURE) -shapes constant,year,dashboards,otlp $(BENCH)
 
-bench-queries: build $(PEER) ## PromQL over a month, and first charts of few of many hosts
-	$(MEASURE) -shapes month,hosts -rounds 3 $(BENCH)
+bench-queries: build $(PEER) ## PromQL over a month
+	$(MEASURE) -shapes month -rounds 3 $(BENCH)
+
+# The samples are old, so the series of 5,000 hosts end unless that is switched off.
+HOSTS = $(MEASURE) -shapes hosts -rounds 3
+bench-hosts: build $(PEER) ## first charts of few of 500 hosts, also in 512 MiB (needs Docker) and on three nodes, and of 5,000
+	$(HOSTS) $(BENCH)
+	$(HOSTS) -memory 512m $(BENCH)
+	$(HOSTS) -systems three,peer $(BENCH)
+	$(HOSTS) -scale 10 -span 1h -env ENDED_SERIES_PER_SHARD_MAX=0 $(BENCH)
+	$(HOSTS) -scale 10 -span 1h $(BENCH)
 
 bench-refresh: build $(PEER) ## new and refreshed dashboards, and an SLO rule
 	$(MEASURE) -shapes refresh -ask one -rounds 3 $(BENCH)
@@ -164,22 +173,22 @@ bench-refresh-aged: build $(PEER) ## the same for panels of replaced pods and of
 bench-everyday: build $(PEER) bin/prometheus ## 0, 5 and 50 scraped hosts, beside Prometheus and VictoriaMetrics
 	$(MEASURE) -shapes everyday -prometheus bin/prometheus $(BENCH)
 
-bench-sql: ## the same SQL in PostgreSQL (apt install postgresql)
-	$(BENCHMARK) ./tests/bench/tsbs -bench Statements
+bench-sql: build ## the same SQL in PostgreSQL (apt install postgresql)
+	$(BENCHMARK) ./tests/bench/tsbs -bench Statements $(BINARY)
 
 bench-events: build $(PEER) ## shares and distinct counts, events with IDs beside PostgreSQL, and a year of meters
 	$(MEASURE) -shapes shares,shuffled -series 10000000 -rounds 3 $(BENCH)
-	$(BENCHMARK) ./tests/postgres -bench Events
-	$(BENCHMARK) ./tests/e2e -bench Meters
+	$(BENCHMARK) ./tests/postgres -bench Events $(BINARY)
+	$(BENCHMARK) ./tests/e2e -bench Meters $(BINARY)
 
-bench-imports: ## imports of files, beside PostgreSQL and VictoriaMetrics (apt install postgresql victoria-metrics)
-	$(BENCHMARK) ./tests/e2e -bench 'Import$$|TableBesidePeers'
+bench-imports: build ## imports of files, beside PostgreSQL and VictoriaMetrics (apt install postgresql victoria-metrics)
+	$(BENCHMARK) ./tests/e2e -bench 'Import$$|TableBesidePeers' $(BINARY)
 
 bench-archive: ## the size of archived samples, and the cost of writing them
 	$(BENCHMARK) ./adapters/parquet -bench Bytes
 
-bench-failover: ## how long writes pause after a kill
-	$(BENCHMARK) ./tests/cluster -bench Failover -benchtime 20x
+bench-failover: build ## how long writes pause after a kill
+	$(BENCHMARK) ./tests/cluster -bench Failover -benchtime 20x $(BINARY)
 
 .PHONY: bench-sending
 bench-sending: bin/prometheus ## measure what sending remote write costs, beside Prometheus, in 10 minutes
