@@ -23,8 +23,8 @@ const (
 // meterQueries are the requests of BenchmarkMeters. Those without a range are for meterYear.
 var meterQueries = []struct{ name, query string }{
 	{"daily sum with where", "metric=watts&agg=sum&where=value>100&window=1d&group_by=meter"},
-	{"daily integral", "metric=watts&agg=integral&window=1d&group_by=meter"},
-	{"daily duration with where", "metric=watts&agg=duration&where=value>100&window=1d&group_by=meter"},
+	{"daily integral", "metric=watts&agg=integral&hold=1h&window=1d&group_by=meter"},
+	{"daily duration with where", "metric=watts&agg=duration&hold=1h&where=value>100&window=1d&group_by=meter"},
 	{"daily avg", "metric=watts&window=1d&group_by=meter"},
 	{"daily avg of the top 5", "metric=watts&window=1d&group_by=meter&top=5"},
 	{"daily increase", "metric=joules&agg=increase&window=1d&group_by=meter"},

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	importSamples = 10_000_000
+	importSamples = 1_000_000
 	importSeries  = 1000 // each with a sample a minute
 )
 
-// BenchmarkImport imports a file into an empty node, and then again.
+// BenchmarkImport imports a file into an empty node, and then again. CASES=10 has ten million samples.
 func BenchmarkImport(b *testing.B) {
 	for _, format := range []struct{ name, header, line string }{
 		{"csv", "host,cpu,time\n", "web-%d,%d,%d\n"},
