@@ -78,8 +78,8 @@ var failures = []failure{
 	{name: "Loses 20 % of its packets", inject: dropBothWays(oneIn5), grace: anyTime},
 }
 
-// TestOneFailure gives each fault to a worker and to the control node of new clusters. It prints the table of
-// docs/performance.md.
+// TestOneFailure gives each fault to a worker and to the control node of new clusters. It prints a table of the
+// requests that failed.
 func TestOneFailure(t *testing.T) {
 	needBinary(t)
 	t.Parallel()
