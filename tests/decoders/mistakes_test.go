@@ -123,6 +123,23 @@ func TestWrongInputIsAsCheapAsRightInput(t *testing.T) {
 	}
 }
 
+// TestRecordsWithManyMembers has another member in each record, or in each two, which all become tags.
+func TestRecordsWithManyMembers(t *testing.T) {
+	const members, bytesMax = 1000, 64 << 20
+	for _, repeats := range []int{1, 2} {
+		var text strings.Builder
+		for i := range members * repeats {
+			fmt.Fprintf(&text, `{"time":%d,"x%d":"h","value":%d}`+"\n", 1_700_000_000+i, i/repeats, 3*i)
+		}
+		var err error
+		decode := files()
+		allocated := mutate.Allocated(func() { err = decode([]byte(text.String())) })
+		if err != nil || allocated > bytesMax {
+			t.Errorf("%d of each: allocates %d MiB, %v; want at most %d", repeats, allocated>>20, err, bytesMax>>20)
+		}
+	}
+}
+
 func TestErrorsQuoteExcerpts(t *testing.T) {
 	word := strings.Repeat("x", 50_000)
 	digits := strings.Repeat("9", 50_000)

@@ -14,6 +14,8 @@ const (
 	// meterSamplesMax and meterSeriesMax bound the samples and series that a meterCheck holds. It judges the first ones.
 	meterSamplesMax = 1 << 18
 	meterSeriesMax  = 1000
+	// meterTagsMax bounds the tags that it tries, each in a pass over the samples. JSON records can have thousands.
+	meterTagsMax = 64
 	// meterRisesMin is the number of rises in a row from which they are no chance.
 	meterRisesMin = 5
 	// meterTopic names the doubt in guess.Choice.Decides.
@@ -66,10 +68,14 @@ func (t *table) checkMeters() error {
 	if t.meters == nil || len(t.meters.series) <= len(t.values) {
 		return nil
 	}
+	if t.meters.count == len(t.meters.series) { // Series of one sample cannot take turns.
+		return nil
+	}
 	used := t.usedColumns()
 	candidates := slices.DeleteFunc(slices.Clone(used.Tags), func(name string) bool {
 		return sourceNames.MatchString(name) || columnStats{filled: 1}.isID(name)
 	})
+	candidates = candidates[:min(len(candidates), meterTagsMax)]
 	for i, samples := range t.meters.samples {
 		name := t.values[i].name
 		if sequenceNames.MatchString(name) || countNames.MatchString(name) || rowNumbers.MatchString(name) {
