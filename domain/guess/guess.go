@@ -52,6 +52,16 @@ func (c Choice) Sets(flag string) bool {
 	return slices.ContainsFunc(c.Flags, func(f Flag) bool { return f.Name == flag })
 }
 
+// Values returns those that the choice gives a flag.
+func (c Choice) Values(flag string) []string {
+	for _, f := range c.Flags {
+		if f.Name == flag {
+			return f.Values
+		}
+	}
+	return nil
+}
+
 // Extensions are the ways to import columns that a table skips.
 type Extensions struct {
 	Metrics []Choice // store further metrics

@@ -20,10 +20,14 @@ type Roles struct {
 // IsTable reports whether the roles are those of a table. Other formats have none.
 func (r Roles) IsTable() bool { return len(r.Times) > 0 }
 
+// NamesColumn reports whether a value of --tag is a column, or "" for none, and not a constant tag.
+func (r Roles) NamesColumn(tag string) bool {
+	return !strings.Contains(tag, "=") || slices.Contains(r.All, tag)
+}
+
 // Choice names the columns of tags and values. Naming only one kind would change what is inferred about the other.
 func (r Roles) Choice(meaning string) Choice {
-	isColumn := func(tag string) bool { return !strings.Contains(tag, "=") || slices.Contains(r.All, tag) }
-	if !slices.ContainsFunc(r.Tags, isColumn) {
+	if !slices.ContainsFunc(r.Tags, r.NamesColumn) {
 		r.Tags = append([]string{""}, r.Tags...)
 	}
 	c := NewChoice(meaning, "tag", r.Tags...)

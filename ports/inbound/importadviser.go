@@ -24,6 +24,7 @@ type ImportSummary struct {
 	IsDryRun     bool
 	IsNew        bool // see ImportIdentity
 	NamesIDs     bool // the user has named the column with IDs
+	NamesTags    bool // the user has named columns as tags
 
 	Roles       guess.Roles      // of the last table
 	RolesDiffer bool             // between the tables

@@ -108,6 +108,30 @@ func TestOtherTagsConserveMoney(t *testing.T) {
 	}
 }
 
+// TestAdviceCountsChangedEventsOnce repeats each printed command with a later export, in which the status has changed.
+func TestAdviceCountsChangedEventsOnce(t *testing.T) {
+	s := newShop(t)
+	const orders = "id,date,customer,status,amount\n1,2025-10-20,4711,%[1]s,50\n2,2025-10-21,4711,%[1]s,30\n"
+	want := [2]int{2, 8000}
+	for i, metric := range []string{"summed", "skipped"} {
+		flags := []string{"--id", "id", "--value", "amount", "--metric", metric}
+		first := s.imports(fmt.Sprintf(orders, "open"), cli.ExitUsage, flags...)[i : i+1]
+		s.followAll(first, 1, metric, want)
+
+		s.save("table.csv", fmt.Sprintf(orders, "paid"))
+		code, stderr := s.follow(first[0])
+		choices := printed(stderr)
+		if code != cli.ExitUsage || len(choices) != 2 {
+			t.Fatalf("%s: exit code %d, want a stop with two choices\n%s", first[0].line, code, stderr)
+		}
+		s.followAll(choices[:1], 1, metric, want)
+
+		// Another shop's orders have the same IDs.
+		s.save("table.csv", fmt.Sprintf(orders, "south"))
+		s.followAll(choices[1:], 1, metric, [2]int{4, 16000})
+	}
+}
+
 // bill returns 20 rows worth 50, whose accounts are numbers but for one.
 func bill(metric string) string {
 	var text strings.Builder

@@ -35,6 +35,7 @@ type importOptions struct {
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
 	move, once, add            bool
+	changingTags               bool
 	normalizeBounds            bool
 	typesFrom, typesToken      string
 	normalizer                 *relabel.Normalizer
@@ -73,6 +74,8 @@ func (c *factory) importCommand() *cobra.Command {
 			"Events with the same ID are distinct if they differ in a tag that is named here.\n"+
 			"key=value adds a tag to all series instead; {file} in the value is the file's name,\n"+
 			"and {database} the database in an export of InfluxDB")
+	flags.BoolVar(&o.changingTags, "changing-tags", false,
+		"the columns that --tag names may change, as a status does, so they do not make events with one ID distinct")
 	flags.StringVar(&o.file.ID, "id", "", "`column` of a table with event IDs; default: "+metric.EventIDColumn)
 	flags.BoolVar(&o.normalizeBounds, "normalize-bounds", false,
 		`store le="1" and quantile="1" as "1.0", as scrapes do; for the history of Prometheus 2`)

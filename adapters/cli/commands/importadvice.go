@@ -22,7 +22,7 @@ type importAdvice struct {
 }
 
 func (a importAdvice) text(remedies []guess.Remedy) string {
-	return remedyPrinter{session: a.session, columns: a.rows.roles.All}.text(remedies)
+	return remedyPrinter{session: a.session, roles: a.rows.roles}.text(remedies)
 }
 
 // explain adds the remedies to the error that has stopped an import before it has stored a row.

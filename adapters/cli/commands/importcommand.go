@@ -17,7 +17,7 @@ import (
 type remedyPrinter struct {
 	*session
 
-	columns []string // of the last table; a --tag with = may name one
+	roles guess.Roles // of the last table
 }
 
 // text returns the meaning of each remedy, and its command if it has one. Each line begins with a newline.
@@ -92,9 +92,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 	for _, change := range r.Flags {
 		var kept []string
 		if change.Name == "tag" {
-			namesColumns := slices.ContainsFunc(change.Values, p.isColumn)
+			namesColumns := slices.ContainsFunc(change.Values, p.roles.NamesColumn)
 			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
-				return (namesColumns && p.isColumn(tag)) || slices.Contains(change.Values, tag)
+				return (namesColumns && p.roles.NamesColumn(tag)) || slices.Contains(change.Values, tag)
 			})
 		}
 		values[change.Name] = append(kept, change.Values...)
@@ -118,11 +118,6 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-// isColumn reports whether a value of --tag is no constant tag.
-func (p remedyPrinter) isColumn(tag string) bool {
-	return !strings.Contains(tag, "=") || slices.Contains(p.columns, tag)
 }
 
 // plainWord matches what a shell takes as it is.

@@ -26,11 +26,11 @@ func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
 	return stored
 }
 
-// noteTags records which tags of a file the user has named, and which are columns.
+// noteTags records which tags of a file the user has named to tell events apart, and which are columns.
 func (f *fileRows) noteTags(in *input) {
 	f.namedTags = append(f.namedTags, sortedKeys(in.relabeler.Constants())...)
 	given := slices.DeleteFunc(slices.Clone(f.options.file.Tags), func(tag string) bool {
-		return slices.Contains(in.ConstantTags, tag)
+		return f.options.changingTags || slices.Contains(in.ConstantTags, tag)
 	})
 	if !in.IsTable() {
 		f.namedTags = append(f.namedTags, given...)

@@ -32,12 +32,15 @@ func (a adviser) situationOf(input inbound.ImportInput) *situation {
 // AdviseStop implements inbound.ImportAdviser.
 func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop error) []guess.Remedy {
 	s := a.situationOf(input)
+	return s.keepingIdentity(s.remediesOf(ctx, stop))
+}
+
+func (s *situation) remediesOf(ctx context.Context, stop error) []guess.Remedy {
 	if s.Stored > 0 && !s.IsDryRun { // Another reading would store those rows again.
 		return nil
 	}
 	if d, is := errors.AsType[*guess.DoubtError](stop); is {
-		choices := s.togetherOrApart(s.settle(ctx, d.Choices...))
-		return append(guess.Remedies(choices...), s.hintOfNamedTags(choices)...)
+		return guess.Remedies(s.togetherOrApart(s.settle(ctx, d.Choices...))...)
 	}
 	d, is := errors.AsType[*inbound.DoublingError](stop)
 	switch {
@@ -64,10 +67,7 @@ func (s *situation) togetherOrApart(choices []guess.Choice) (all []guess.Choice)
 			all = append(all, c)
 			continue
 		}
-		tags := []string{"file={file}"}
-		if at := slices.IndexFunc(c.Flags, func(f guess.Flag) bool { return f.Name == "tag" }); at >= 0 {
-			tags = append(tags, c.Flags[at].Values...)
-		}
+		tags := append([]string{"file={file}"}, c.Values("tag")...)
 		apart := c.With(guess.Flag{Name: "tag", Values: tags})
 		c.Meaning += ", if the files are parts of one log"
 		apart.Meaning += ", and to keep the series of the files apart"
@@ -85,13 +85,26 @@ func (s *situation) keepingRoles(c guess.Choice) guess.Choice {
 	return s.Roles.Choice(c.Meaning).With(c.Flags...)
 }
 
-// hintOfNamedTags warns of what naming the tags does to events, if a choice names them.
-func (s *situation) hintOfNamedTags(choices []guess.Choice) []guess.Remedy {
-	namesTags := slices.ContainsFunc(choices, func(c guess.Choice) bool { return c.Sets("tag") })
-	if (!s.NamesIDs && s.Roles.ID == "") || !namesTags {
-		return nil
+// changingTags is the flag with which named tags do not tell events apart.
+const changingTags = "changing-tags"
+
+// keepingIdentity adds changingTags to the remedies that name tags of events which were inferred so far. Otherwise an
+// order would count again once its status has changed.
+func (s *situation) keepingIdentity(remedies []guess.Remedy) []guess.Remedy {
+	if s.NamesTags {
+		return remedies
 	}
-	return []guess.Remedy{hint("--tag tells events with one ID apart, so omit a column that later exports change")}
+	isColumn := func(tag string) bool { return tag != "" && s.Roles.NamesColumn(tag) }
+	for i, r := range remedies {
+		hasIDs := s.NamesIDs || s.Roles.ID != ""
+		if r.Sets("id") {
+			hasIDs = len(r.Values("id")) > 0
+		}
+		if hasIDs && !r.Sets(changingTags) && slices.ContainsFunc(r.Values("tag"), isColumn) {
+			remedies[i].Choice = r.With(switching("", changingTags).Flags...)
+		}
+	}
+	return remedies
 }
 
 // hint returns a remedy without a command.

@@ -24,5 +24,5 @@ func (a adviser) AdviseAlternatives(
 			remedies = append(remedies, s.planDeletion(ctx, &s.Rows).before(c))
 		}
 	}
-	return remedies
+	return s.keepingIdentity(remedies)
 }

@@ -85,11 +85,12 @@ func (s *situation) keepingBoth(m inbound.Matches) guess.Choice {
 		_, inOther := m.Other.Series.Tags().Get(key)
 		return inRow && inOther
 	}
+	identifying := guess.Flag{Name: changingTags}
 	switch {
 	case !slices.ContainsFunc(m.Tags, isShared):
 		return guess.Choice{Meaning: onlyIfNew}
 	case !s.Roles.IsTable():
-		return s.Roles.WithTags(m.Tags...).Choice(meaning)
+		return s.Roles.WithTags(m.Tags...).Choice(meaning).With(identifying)
 	}
-	return s.Roles.Choice(meaning)
+	return s.Roles.Choice(meaning).With(identifying)
 }

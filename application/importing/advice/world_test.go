@@ -239,7 +239,7 @@ func (t table) Identity(context.Context) inbound.ImportIdentity {
 		Columns: t.roles().All, Moves: len(t.flags["move"]) > 0, Adds: len(t.flags["add"]) > 0,
 	}
 	for _, tag := range t.flags["tag"] {
-		if key, _, _ := strings.Cut(tag, "="); key != "" {
+		if key, _, _ := strings.Cut(tag, "="); isConstant(tag) || (key != "" && len(t.flags["changing-tags"]) == 0) {
 			identity.NamedTags = append(identity.NamedTags, key)
 		}
 	}
@@ -264,7 +264,7 @@ func (table) Stream(context.Context, func(merge.InputRow) error) error { return 
 func (t table) Summary() inbound.ImportSummary {
 	stored := regionOf(t.server.samples)
 	s := inbound.ImportSummary{
-		Files: []string{"bill.csv"}, IsRereadable: true, NamesIDs: t.roles().ID != "",
+		Files: []string{"bill.csv"}, IsRereadable: true, NamesIDs: t.roles().ID != "", NamesTags: len(t.named()) > 0,
 		Roles: t.roles(), Rows: regionOf(t.rows()), StoredTags: map[string][]string{"cost": stored.Keys()},
 	}
 	if t.change != nil {
