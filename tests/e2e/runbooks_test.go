@@ -133,8 +133,9 @@ func rotateToken(p *production) {
 }
 
 func setRetention(p *production) {
+	const prompt = "Delete the expired samples? This cannot be undone. [y/N] y"
 	p.followText(substitute(p.t, section(p.t, "operations/retention", "Limit the age"), "No sample would expire.",
-		fmt.Sprintf("… %d …", oldDays*samplesPerDay)))
+		fmt.Sprintf("… %d …\n   %s", oldDays*samplesPerDay, prompt)))
 	p.samples -= oldDays * samplesPerDay
 }
 
