@@ -19,7 +19,7 @@ func (w *world) failFlushes() error {
 		return err
 	}
 	const limit = "MEMTABLE_MEMORY_LIMIT=1MiB"
-	n := pick(w, w.Nodes...)
+	n := pick(w, slices.DeleteFunc(slices.Clone(w.Nodes), func(n *fleet.Node) bool { return !w.hasEveryShard(n) })...)
 	n.Environment = append(n.Environment, limit)
 	err := inOrder(func() error { return w.restartWith(n, n.Binary) }, w.awaitWhole)
 	n.Environment = slices.DeleteFunc(n.Environment, func(option string) bool { return option == limit })

@@ -17,6 +17,11 @@ import (
 
 const replicas = 3
 
+// hasEveryShard reports whether a node has a replica of each shard. Beside three workers, a control node has none.
+func (w *world) hasEveryShard(n *fleet.Node) bool {
+	return len(w.Nodes) <= replicas || n.Role == "worker"
+}
+
 func (w *world) launch(nodes ...*fleet.Node) {
 	var workers []string
 	for _, n := range w.Nodes[1:] {

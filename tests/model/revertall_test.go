@@ -102,7 +102,7 @@ func (r *reversion) takeSnapshots(order []*fleet.Node) error {
 	for _, n := range order {
 		w.notef("%s", n.Name)
 		w.takeSnapshot(n)
-		if len(w.Nodes) <= replicas || n.Role == "worker" { // It has every shard.
+		if w.hasEveryShard(n) {
 			r.held = flushed
 		}
 		if w.oneIn(3) { // The later snapshots then have later terms.
