@@ -7,6 +7,7 @@ import "slices"
 type DoubtError struct {
 	Problem error
 	Choices []Choice // the most likely first
+	HasIDs  bool     // the rows are events, in a table that has no Roles yet
 }
 
 // Error implements error.

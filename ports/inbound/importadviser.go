@@ -24,7 +24,8 @@ type ImportSummary struct {
 	IsDryRun     bool
 	IsNew        bool // see ImportIdentity
 	NamesIDs     bool // the user has named the column with IDs
-	NamesTags    bool // the user has named columns as tags
+	// NamedTags has the tags that the user has named to tell events apart, as they were typed.
+	NamedTags []string
 
 	Roles       guess.Roles      // of the last table
 	RolesDiffer bool             // between the tables

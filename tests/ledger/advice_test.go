@@ -132,6 +132,45 @@ func TestAdviceCountsChangedEventsOnce(t *testing.T) {
 	}
 }
 
+// TestAdviceTellsShopsApartAndNotStatuses follows the advice for another shop's orders, whose status changes later.
+func TestAdviceTellsShopsApartAndNotStatuses(t *testing.T) {
+	s := newShop(t)
+	const orders = "id,date,customer,Shop,Status,amount\n1,2025-10-20,acme,%s,%s,50\n"
+	flags := []string{"--id", "id", "--value", "amount", "--metric", "m"}
+	s.imports(fmt.Sprintf(orders, "north", "paid"), cli.ExitOK, flags...)
+	choices := s.imports(fmt.Sprintf(orders, "south", "open"), cli.ExitUsage, flags...)
+	byShop := slices.DeleteFunc(choices, func(c command) bool { return !strings.Contains(c.line, "--tag Shop") })
+	want := [2]int{2, 10000}
+	s.followAll(byShop, 1, "m", want)
+
+	s.save("table.csv", fmt.Sprintf(orders, "south", "paid"))
+	code, stderr := s.follow(byShop[0])
+	if code != cli.ExitUsage {
+		t.Fatalf("%s: exit code %d, want a stop\n%s", byShop[0].line, code, stderr)
+	}
+	s.followAll(printed(stderr)[:1], 1, "m", want)
+
+	// The flags name columns in any case, and only --tag adds a constant.
+	typed := slices.Concat(flags, []string{"--tag", "shop", "--tag", "customer", "--changing-tag"})
+	s.imports(fmt.Sprintf(orders, "south", "sent"), cli.ExitUsage, append(typed, "status")...)
+	s.imports(fmt.Sprintf(orders, "south", "sent"), cli.ExitUsage, append(typed, "Status=sent")...)
+}
+
+// TestAdviceKeepsTheIdentityOfEvents has the IDs in their default column, so no flag says that the rows are events.
+func TestAdviceKeepsTheIdentityOfEvents(t *testing.T) {
+	s := newShop(t)
+	const orders = "__id__,date,customer,status,amount\n1,2025-10-20,4711,%[1]s,50\n2,2025-10-21,4711,%[1]s,30\n"
+	want := [2]int{2, 8000}
+	first := s.imports(fmt.Sprintf(orders, "open"), cli.ExitUsage, "--value", "amount", "--metric", "m")[:1]
+	s.followAll(first, 1, "m", want)
+	s.save("table.csv", fmt.Sprintf(orders, "paid"))
+	code, stderr := s.follow(first[0])
+	if code != cli.ExitUsage {
+		t.Fatalf("%s: exit code %d, want a stop\n%s", first[0].line, code, stderr)
+	}
+	s.followAll(printed(stderr)[:1], 1, "m", want)
+}
+
 // bill returns 20 rows worth 50, whose accounts are numbers but for one.
 func bill(metric string) string {
 	var text strings.Builder

@@ -35,7 +35,7 @@ type importOptions struct {
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
 	move, once, add            bool
-	changingTags               bool
+	tags, changingTags         []string // file.Tags has both
 	normalizeBounds            bool
 	typesFrom, typesToken      string
 	normalizer                 *relabel.Normalizer
@@ -69,13 +69,13 @@ func (c *factory) importCommand() *cobra.Command {
 		"time `column` of a table; repeat it for a date and the time of day, or its parts")
 	flags.StringArrayVar(&o.file.Values, "value", nil,
 		"value `column` of a table; default: value, or all numeric columns that are not tags")
-	flags.StringArrayVar(&o.file.Tags, "tag", nil,
+	flags.StringArrayVar(&o.tags, "tag", nil,
 		"tag `column` of a table; default: string columns, and numeric ones such as host_id; '' for none.\n"+
 			"Events with the same ID are distinct if they differ in a tag that is named here.\n"+
 			"key=value adds a tag to all series instead; {file} in the value is the file's name,\n"+
 			"and {database} the database in an export of InfluxDB")
-	flags.BoolVar(&o.changingTags, "changing-tags", false,
-		"the columns that --tag names may change, as a status does, so they do not make events with one ID distinct")
+	flags.StringArrayVar(&o.changingTags, "changing-tag", nil,
+		"like --tag, for a `column` that can change, such as a status: it does not make events with one ID distinct")
 	flags.StringVar(&o.file.ID, "id", "", "`column` of a table with event IDs; default: "+metric.EventIDColumn)
 	flags.BoolVar(&o.normalizeBounds, "normalize-bounds", false,
 		`store le="1" and quantile="1" as "1.0", as scrapes do; for the history of Prometheus 2`)

@@ -89,16 +89,22 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 			values[flag.Name] = list.GetSlice()
 		}
 	})
+	namesColumns := slices.ContainsFunc(r.Values("tag"), p.roles.NamesColumn)
+	if namesColumns {
+		delete(values, "changing-tag")
+	}
 	for _, change := range r.Flags {
 		var kept []string
 		if change.Name == "tag" {
-			namesColumns := slices.ContainsFunc(change.Values, p.roles.NamesColumn)
 			kept = slices.DeleteFunc(slices.Clone(values["tag"]), func(tag string) bool {
 				return (namesColumns && p.roles.NamesColumn(tag)) || slices.Contains(change.Values, tag)
 			})
 		}
 		values[change.Name] = append(kept, change.Values...)
 	}
+	values["tag"] = slices.DeleteFunc(values["tag"], func(tag string) bool {
+		return slices.Contains(values["changing-tag"], tag)
+	})
 	words, paths := []string{p.cmd.CommandPath()}, p.args
 	if r.File != "" {
 		paths = []string{r.File}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
@@ -15,6 +16,7 @@ import (
 )
 
 func (o *importOptions) run(ctx context.Context, s *session) error {
+	o.file.Tags = slices.Concat(o.tags, o.changingTags)
 	if o.normalizeBounds {
 		if err := o.loadNormalizer(ctx, s); err != nil {
 			return err

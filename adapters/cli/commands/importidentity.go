@@ -4,8 +4,10 @@ import (
 	"context"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -27,14 +29,19 @@ func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
 }
 
 // noteTags records which tags of a file the user has named to tell events apart, and which are columns.
-func (f *fileRows) noteTags(in *input) {
+func (f *fileRows) noteTags(in *input) error {
+	for _, tag := range f.options.changingTags {
+		if slices.Contains(in.ConstantTags, tag) && strings.Contains(tag, "=") {
+			return fault.Field("--changing-tag", "is "+tag, "a column; --tag adds a constant tag")
+		}
+	}
 	f.namedTags = append(f.namedTags, sortedKeys(in.relabeler.Constants())...)
-	given := slices.DeleteFunc(slices.Clone(f.options.file.Tags), func(tag string) bool {
-		return f.options.changingTags || slices.Contains(in.ConstantTags, tag)
+	given := slices.DeleteFunc(slices.Clone(f.options.tags), func(tag string) bool {
+		return slices.Contains(in.ConstantTags, tag)
 	})
 	if !in.IsTable() {
 		f.namedTags = append(f.namedTags, given...)
-		return
+		return nil
 	}
 	roles := in.Roles()
 	f.rolesDiffer = f.rolesDiffer || (f.roles.IsTable() && !haveSameColumns(f.roles, roles))
@@ -45,8 +52,9 @@ func (f *fileRows) noteTags(in *input) {
 		f.columnTags = append(f.columnTags, samplefile.ColumnTag)
 	}
 	if len(given) > 0 {
-		f.namedTags = append(f.namedTags, f.roles.Tags...)
+		f.namedTags = append(f.namedTags, samplefile.ColumnsExcept(roles.Tags, f.options.changingTags)...)
 	}
+	return nil
 }
 
 func haveSameColumns(a, b guess.Roles) bool {

@@ -99,7 +99,9 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 	if in.relabeler, err = relabel.New(in.path, in.ConstantTags, o.normalizer); err != nil {
 		return err
 	}
-	f.noteTags(in)
+	if err := f.noteTags(in); err != nil {
+		return err
+	}
 	f.extensions = in.Extensions()
 	switch mode := o.modeOf(in); {
 	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):

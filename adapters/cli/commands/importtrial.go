@@ -26,7 +26,7 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 		IsDryRun:     o.dryRun,
 		IsNew:        o.again,
 		NamesIDs:     o.file.ID != "",
-		NamesTags:    slices.ContainsFunc(o.file.Tags, f.roles.NamesColumn),
+		NamedTags:    o.tags,
 		Roles:        f.roles,
 		RolesDiffer:  f.rolesDiffer,
 		Extensions:   f.extensions,

@@ -393,6 +393,17 @@ func columnOf(names []string, name string) int {
 	return slices.IndexFunc(names, func(c string) bool { return strings.EqualFold(trimmed(c), name) })
 }
 
+// ColumnsExcept returns the columns that none of the names of an option means.
+func ColumnsExcept(columns, names []string) []string {
+	columns = slices.Clone(columns)
+	for _, name := range names {
+		if at := columnOf(columns, name); at >= 0 {
+			columns = slices.Delete(columns, at, at+1)
+		}
+	}
+	return columns
+}
+
 // readHead returns the first headBytes of the input.
 func readHead(text io.Reader) (string, error) {
 	head := make([]byte, headBytes)

@@ -67,6 +67,11 @@ func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err
 	if l, err = t.withoutIDs(l); err != nil {
 		return nil, err
 	}
+	defer func() {
+		if d, is := errors.AsType[*guess.DoubtError](err); is {
+			d.HasIDs = t.idColumn >= 0
+		}
+	}()
 	if t.columns, err = columnsOf(l, o, t.idColumn >= 0, func(c *columns, stats []columnStats) error {
 		return t.findRoles(c, stats, text)
 	}); err != nil {

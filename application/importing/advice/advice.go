@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -23,15 +24,20 @@ type situation struct {
 
 	input  inbound.ImportInput
 	target outbound.ImportTarget
+	hasIDs bool
 }
 
 func (a adviser) situationOf(input inbound.ImportInput) *situation {
-	return &situation{ImportSummary: input.Summary(), input: input, target: a.target}
+	s := &situation{ImportSummary: input.Summary(), input: input, target: a.target}
+	s.hasIDs = s.NamesIDs || s.Roles.ID != ""
+	return s
 }
 
 // AdviseStop implements inbound.ImportAdviser.
 func (a adviser) AdviseStop(ctx context.Context, input inbound.ImportInput, stop error) []guess.Remedy {
 	s := a.situationOf(input)
+	d, isDoubt := errors.AsType[*guess.DoubtError](stop)
+	s.hasIDs = s.hasIDs || (isDoubt && d.HasIDs)
 	return s.keepingIdentity(s.remediesOf(ctx, stop))
 }
 
@@ -85,26 +91,30 @@ func (s *situation) keepingRoles(c guess.Choice) guess.Choice {
 	return s.Roles.Choice(c.Meaning).With(c.Flags...)
 }
 
-// changingTags is the flag with which named tags do not tell events apart.
-const changingTags = "changing-tags"
+// changingTag is the flag that says which of the named tags do not tell events apart.
+const changingTag = "changing-tag"
 
-// keepingIdentity adds changingTags to the remedies that name tags of events which were inferred so far. Otherwise an
-// order would count again once its status has changed.
+// keepingIdentity sets changingTag in the remedies that name tags of events which have told none apart so far.
+// Otherwise an order would count again once its status has changed.
 func (s *situation) keepingIdentity(remedies []guess.Remedy) []guess.Remedy {
-	if s.NamesTags {
-		return remedies
-	}
-	isColumn := func(tag string) bool { return tag != "" && s.Roles.NamesColumn(tag) }
 	for i, r := range remedies {
-		hasIDs := s.NamesIDs || s.Roles.ID != ""
+		hasIDs := s.hasIDs
 		if r.Sets("id") {
 			hasIDs = len(r.Values("id")) > 0
 		}
-		if hasIDs && !r.Sets(changingTags) && slices.ContainsFunc(r.Values("tag"), isColumn) {
-			remedies[i].Choice = r.With(switching("", changingTags).Flags...)
+		if changing := s.unnamed(r.Values("tag")); hasIDs && len(changing) > 0 && !r.Sets(changingTag) {
+			remedies[i].Choice = r.With(guess.Flag{Name: changingTag, Values: changing})
 		}
 	}
 	return remedies
+}
+
+// unnamed returns the columns among the values of --tag that the user has not named to tell events apart.
+func (s *situation) unnamed(tags []string) []string {
+	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool {
+		isNamed := slices.ContainsFunc(s.NamedTags, func(name string) bool { return strings.EqualFold(name, tag) })
+		return isNamed || tag == "" || !s.Roles.NamesColumn(tag)
+	})
 }
 
 // hint returns a remedy without a command.

@@ -196,7 +196,7 @@ func TestEventsConserveTheTotal(t *testing.T) {
 
 		remedies, _ := s.imports(t.Context(), later)
 		remedies = slices.DeleteFunc(remedies, func(r guess.Remedy) bool {
-			return r.Meaning == "if they are different events"
+			return strings.HasPrefix(r.Meaning, "if they are different events")
 		})
 		if carryOutAll(t, s, later, remedies, want) == 0 {
 			t.Fatalf("%+v has no command", remedies)

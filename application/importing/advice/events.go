@@ -41,14 +41,14 @@ func (s *situation) twoValues(ctx context.Context) []guess.Remedy {
 // knownIDs returns the remedies for rows whose IDs are stored, or in another file, with other tags or times.
 func (s *situation) knownIDs(d *inbound.DoublingError) []guess.Remedy {
 	m := d.Matches
-	both := guess.Remedy{Choice: s.keepingBoth(m)}
+	both := s.keepingBoth(m)
 	switch {
 	case m.Other.Source != inbound.StoredSource:
-		return append(s.oneByOne(m), both)
+		return append(s.oneByOne(m), both...)
 	case d.Doubling == inbound.KnownID:
-		return append(s.ignoringNewTags(m), guess.Remedy{Choice: moving(ifInputIsRight)}, both)
+		return slices.Concat(s.ignoringNewTags(m), guess.Remedies(moving(ifInputIsRight)), both)
 	}
-	return append(s.ignoringNewTags(m), both,
+	return append(slices.Concat(s.ignoringNewTags(m), both),
 		hint("only if you know that they are the same events: delete the stored ones with rm --id, and import again"))
 }
 
@@ -77,20 +77,27 @@ func (s *situation) ignoringNewTags(m inbound.Matches) []guess.Remedy {
 	return guess.Remedies(s.Roles.WithoutTags(m.Tags...).Choice("to keep the stored series"))
 }
 
-// keepingBoth returns the way to keep both events of a match.
-func (s *situation) keepingBoth(m inbound.Matches) guess.Choice {
-	const meaning = "if they are different events"
-	isShared := func(key string) bool {
-		_, inRow := m.Row.Series.Tags().Get(key)
-		_, inOther := m.Other.Series.Tags().Get(key)
-		return inRow && inOther
+// keepingBoth returns the ways to keep both events of a match: one for each tag that can tell them apart. Only the user
+// knows whether that is the shop or the status.
+func (s *situation) keepingBoth(m inbound.Matches) []guess.Remedy {
+	keys := slices.DeleteFunc(slices.Clone(m.Tags), func(key string) bool {
+		own, inRow := m.Row.Series.Tags().Get(key)
+		other, inOther := m.Other.Series.Tags().Get(key)
+		return !inRow || !inOther || own == other
+	})
+	if len(keys) == 0 {
+		return []guess.Remedy{hint(onlyIfNew)}
 	}
-	identifying := guess.Flag{Name: changingTags}
-	switch {
-	case !slices.ContainsFunc(m.Tags, isShared):
-		return guess.Choice{Meaning: onlyIfNew}
-	case !s.Roles.IsTable():
-		return s.Roles.WithTags(m.Tags...).Choice(meaning).With(identifying)
+	var choices []guess.Choice
+	for _, key := range keys {
+		meaning := "if they are different events, and the " + key + " of an event never changes"
+		if !s.Roles.IsTable() {
+			choices = append(choices, s.Roles.WithTags(s.NamedTags...).WithTags(key).Choice(meaning).
+				With(guess.Flag{Name: changingTag}))
+			continue
+		}
+		changing := s.unnamed(s.Roles.WithoutTags(key).Tags)
+		choices = append(choices, s.Roles.Choice(meaning).With(guess.Flag{Name: changingTag, Values: changing}))
 	}
-	return s.Roles.Choice(meaning).With(identifying)
+	return guess.Remedies(choices...)
 }

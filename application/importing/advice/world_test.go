@@ -164,6 +164,13 @@ func (t table) constants() []string {
 
 func (t table) named() []string { return slices.DeleteFunc(slices.Clone(t.flags["tag"]), isConstant) }
 
+// identifying returns the columns that tell events apart.
+func (t table) identifying() []string {
+	return slices.DeleteFunc(t.named(), func(tag string) bool {
+		return tag == "" || slices.Contains(t.flags["changing-tag"], tag)
+	})
+}
+
 func (t table) roles() guess.Roles {
 	r := guess.Roles{
 		Times:  []string{"day"},
@@ -238,10 +245,9 @@ func (t table) Identity(context.Context) inbound.ImportIdentity {
 		NewTags: map[metric.Metric][]string{}, DroppedTags: map[metric.Metric][]string{},
 		Columns: t.roles().All, Moves: len(t.flags["move"]) > 0, Adds: len(t.flags["add"]) > 0,
 	}
-	for _, tag := range t.flags["tag"] {
-		if key, _, _ := strings.Cut(tag, "="); isConstant(tag) || (key != "" && len(t.flags["changing-tags"]) == 0) {
-			identity.NamedTags = append(identity.NamedTags, key)
-		}
+	for _, tag := range slices.Concat(t.constants(), t.identifying()) {
+		key, _, _ := strings.Cut(tag, "=")
+		identity.NamedTags = append(identity.NamedTags, key)
 	}
 	for _, key := range stored.Keys() {
 		if !slices.Contains(own.Keys(), key) {
@@ -264,7 +270,7 @@ func (table) Stream(context.Context, func(merge.InputRow) error) error { return 
 func (t table) Summary() inbound.ImportSummary {
 	stored := regionOf(t.server.samples)
 	s := inbound.ImportSummary{
-		Files: []string{"bill.csv"}, IsRereadable: true, NamesIDs: t.roles().ID != "", NamesTags: len(t.named()) > 0,
+		Files: []string{"bill.csv"}, IsRereadable: true, NamesIDs: t.roles().ID != "", NamedTags: t.identifying(),
 		Roles: t.roles(), Rows: regionOf(t.rows()), StoredTags: map[string][]string{"cost": stored.Keys()},
 	}
 	if t.change != nil {
