@@ -31,6 +31,8 @@ type ImportIdentity struct {
 	NewTags map[metric.Metric][]string
 	// DroppedTags has the keys, by metric, that stored series have, and that are no tags of a table.
 	DroppedTags map[metric.Metric][]string
+	// ChangingTags has the keys, by metric, that a table and stored series have, and that a later export may change.
+	ChangingTags map[metric.Metric][]string
 	// Columns has all names in the header of the last table.
 	Columns []string
 	// Zone is that of the times without an offset. It is nil if there are none.
@@ -65,6 +67,11 @@ type Matches struct {
 	Tags []string
 }
 
+// LacksID reports whether the row has no ID, but the stored sample has one.
+func (m Matches) LacksID() bool {
+	return m.Other.Source == StoredSource && !m.Other.ID.IsZero() && m.Row.ID.IsZero()
+}
+
 // StoredSource is the merge.InputRow.Source of a stored sample.
 const StoredSource = ^uint32(0)
 
@@ -91,6 +98,8 @@ const (
 	OtherZone
 	// Overlap is a row without an ID whose series and time another file or the server has.
 	Overlap
+	// ChangedTags is a row without an ID that is a stored sample with other values of ImportIdentity.ChangingTags.
+	ChangedTags
 )
 
 // Overlaps counts the rows of an Overlap, as far as the ImportIdentity leaves them open.
@@ -105,8 +114,8 @@ type Overlaps struct {
 type DoublingError struct {
 	Doubling Doubling
 	Matches  Matches
-	// For OtherTags, Stored has the stored samples that the input repeats or revises. NeedsNewTags says that only the
-	// new tags keep some of its other rows apart.
+	// For OtherTags and ChangedTags, Stored has the stored samples that the input repeats or revises. NeedsNewTags says
+	// that only the new tags keep some of its other rows apart.
 	Stored       merge.Region
 	NeedsNewTags bool
 	// Revised counts the samples in Stored whose row has another value. HasRivals says that series like theirs have

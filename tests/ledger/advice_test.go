@@ -171,6 +171,66 @@ func TestAdviceKeepsTheIdentityOfEvents(t *testing.T) {
 	s.followAll(printed(stderr)[:1], 1, "m", want)
 }
 
+// TestAdviceTellsShopsApartOnOtherDays has a second shop whose orders have the IDs of the first one's, on other days.
+func TestAdviceTellsShopsApartOnOtherDays(t *testing.T) {
+	s := newShop(t)
+	const orders = "id,date,customer,shop,status,amount\n1,2025-10-2%d,acme,%s,%s,50\n2,2025-10-2%d,acme,%[2]s,paid,30\n"
+	flags := []string{"--id", "id", "--value", "amount", "--metric", "m"}
+	s.imports(fmt.Sprintf(orders, 0, "north", "open", 1), cli.ExitOK, flags...)
+	byShop := s.imports(fmt.Sprintf(orders, 1, "south", "open", 0), cli.ExitUsage, flags...)[:1]
+	want := [2]int{4, 16000}
+	s.followAll(byShop, 1, "m", want)
+
+	s.save("table.csv", fmt.Sprintf(orders, 1, "south", "paid", 0))
+	_, stderr := s.follow(byShop[0])
+	s.followAll(printed(stderr)[:1], 1, "m", want)
+}
+
+// TestChangedRowsWithoutIDsCountOnce imports later exports of orders whose IDs are a tag, or are shared by items.
+func TestChangedRowsWithoutIDsCountOnce(t *testing.T) {
+	s := newShop(t)
+	const header = "order_id,date,customer,status,amount\n"
+	const items = header + "1,2025-10-20,acme,%[1]s,10\n1,2025-10-20,acme,%[1]s,15\n2,2025-10-21,bolt,paid,20\n"
+	want := [2]int{3, 4500}
+	first := s.imports(fmt.Sprintf(items, "open"), cli.ExitUsage, "--id", "order_id", "--metric", "items", "--add")
+	s.followAll(first, 1, "items", want)
+	s.save("table.csv", fmt.Sprintf(items, "paid"))
+	_, stderr := s.follow(first[0])
+	s.followAll(printed(stderr)[:1], 1, "items", want)
+
+	const orders = header + "1,2025-10-20,acme,%[1]s,10\n2,2025-10-21,acme,%[1]s,15\n"
+	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "all")
+	s.followAll(s.imports(fmt.Sprintf(orders, "paid"), cli.ExitUsage, "--metric", "all")[:1], 1, "all", [2]int{2, 2500})
+
+	// The same without --id, after an import with it, gets no command for the same events.
+	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "events", "--id", "order_id")
+	for _, status := range []string{"open", "paid"} {
+		code, stderr := s.run("import", s.save("table.csv", fmt.Sprintf(orders, status)), "--metric", "events")
+		if code != cli.ExitUsage || !strings.Contains(stderr, "column with --id") || len(printed(stderr)) != 1 {
+			t.Errorf("%s: exit code %d\n%s", status, code, stderr)
+		}
+	}
+}
+
+// TestFilesForEachStatusAreNoChanges has two growing logs whose rows agree in time and value.
+func TestFilesForEachStatusAreNoChanges(t *testing.T) {
+	s := newShop(t)
+	log := func(status string, days ...int) string {
+		text := "date,customer,status,m\n"
+		for _, day := range days {
+			text += fmt.Sprintf("2025-10-%d,acme,%s,1\n", day, status)
+		}
+		return text
+	}
+	s.imports(log("failed", 21, 22), cli.ExitOK)
+	s.imports(log("ok", 20, 21, 22, 23), cli.ExitOK)
+	s.imports(log("ok", 20, 21, 22, 23, 24), cli.ExitOK)
+	s.imports(log("failed", 21, 22, 24), cli.ExitOK)
+	if got, want := s.totals("m")["acme 2025-10-24"], [2]int{2, 200}; got != want {
+		t.Errorf("the last day has %v, want %v", got, want)
+	}
+}
+
 // bill returns 20 rows worth 50, whose accounts are numbers but for one.
 func bill(metric string) string {
 	var text strings.Builder

@@ -45,6 +45,10 @@ func doublingProblem(d *inbound.DoublingError) string {
 	case d.Doubling == inbound.OtherTags:
 		return fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
 			plural(m.Count, "row"), show.Abbreviate(m.Tags))
+	case d.Doubling == inbound.ChangedTags:
+		return plural(m.Count, "row") + " would count twice, because the server has them" + differences(m)
+	case d.Doubling == inbound.Overlap && m.LacksID():
+		return "rows without IDs would count beside the events with IDs that the server has at their series and time"
 	case d.Doubling == inbound.Overlap:
 		return overlapProblem(d.Overlaps)
 	case d.Doubling == inbound.OtherZone:

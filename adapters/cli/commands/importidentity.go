@@ -65,15 +65,16 @@ func haveSameColumns(a, b guess.Roles) bool {
 // Identity implements inbound.ImportInput.
 func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 	identity := inbound.ImportIdentity{
-		NamedTags:   slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
-		NewTags:     map[metric.Metric][]string{},
-		DroppedTags: map[metric.Metric][]string{},
-		Columns:     f.roles.All,
-		Moves:       f.options.move,
-		IsNew:       f.options.again,
-		CountsOnce:  f.options.once,
-		Adds:        f.options.add,
-		Zone:        f.report.notes.Location,
+		NamedTags:    slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
+		NewTags:      map[metric.Metric][]string{},
+		DroppedTags:  map[metric.Metric][]string{},
+		ChangingTags: map[metric.Metric][]string{},
+		Columns:      f.roles.All,
+		Moves:        f.options.move,
+		IsNew:        f.options.again,
+		CountsOnce:   f.options.once,
+		Adds:         f.options.add,
+		Zone:         f.report.notes.Location,
 	}
 	for text, keys := range f.report.Metrics {
 		name, err := metric.New(text)
@@ -84,6 +85,9 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 			if !keys[key] && !slices.Contains(f.columnTags, key) {
 				identity.DroppedTags[name] = append(identity.DroppedTags[name], key)
 			}
+			if f.roles.ID == "" && f.mayChange(key) {
+				identity.ChangingTags[name] = append(identity.ChangingTags[name], key)
+			}
 		}
 		for _, key := range sortedKeys(keys) {
 			if slices.Contains(f.columnTags, key) && f.isLacking(ctx, text, key) {
@@ -92,6 +96,12 @@ func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
 		}
 	}
 	return identity
+}
+
+// mayChange reports whether a key is a tag column that a later export may change: a status, or one that the user names.
+func (f *fileRows) mayChange(key string) bool {
+	isNamed := len(samplefile.ColumnsExcept([]string{key}, f.options.changingTags)) == 0
+	return slices.Contains(f.columnTags, key) && (isNamed || strings.Contains(strings.ToLower(key), "status"))
 }
 
 // isLacking reports whether a metric has series without a tag since the start of the input, or may have.

@@ -56,6 +56,10 @@ func (s *situation) remediesOf(ctx context.Context, stop error) []guess.Remedy {
 		return s.twoValues(ctx)
 	case d.Doubling == inbound.OtherTags:
 		return s.otherTags(ctx, d)
+	case (d.Doubling == inbound.Overlap || d.Doubling == inbound.ChangedTags) && d.Matches.LacksID():
+		return []guess.Remedy{hint(nameIDs), {Choice: switching("only if they are other events", "add")}}
+	case d.Doubling == inbound.ChangedTags:
+		return s.changedTags(ctx, d)
 	case d.Doubling == inbound.Overlap:
 		return s.overlaps(d.Overlaps)
 	case d.Doubling == inbound.OtherZone:

@@ -99,8 +99,9 @@ func TestStops(t *testing.T) {
 	f(open, parse("order status channel", "1,5,x,open,web", "id order"),
 		"stored series: --tag=status --value=cost", "--move=true", again)
 
-	const add = "different events: --add=true"
-	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"), "second file", add)
+	const add = "items or refunds: --add=true"
+	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"),
+		"second file", "never changes: --tag=status", add)
 	f(open, parse("order status", "0,1,y,open 2,5,x,open", "id order"), "--move=true", add)
 	f(open, parse("order status", "0,1,y,open 2,7,x,open", "id order"), "rm --id", add)
 

@@ -23,7 +23,8 @@ func (s *situation) repeatedIDs(d *inbound.DoublingError) (remedies []guess.Reme
 	default:
 		remedies = s.oneByOne(m)
 	}
-	return append(remedies, guess.Remedy{Choice: switching("if they are different events", "add")})
+	return slices.Concat(remedies, s.tellingApart(m),
+		guess.Remedies(switching("if they are different events of one source, such as items or refunds", "add")))
 }
 
 // twoValues returns the way to import rows without their IDs, unless some of them may be stored with those.
@@ -35,18 +36,24 @@ func (s *situation) twoValues(ctx context.Context) []guess.Remedy {
 		return nil
 	}
 	items := s.Roles.Choice("if the rows are items that all count")
-	return guess.Remedies(items.With(guess.Flag{Name: "id"}, guess.Flag{Name: "replace"}))
+	return guess.Remedies(items.With(guess.Flag{Name: "id"}, guess.Flag{Name: "replace"}, guess.Flag{Name: "add"}))
 }
 
 // knownIDs returns the remedies for rows whose IDs are stored, or in another file, with other tags or times.
 func (s *situation) knownIDs(d *inbound.DoublingError) []guess.Remedy {
 	m := d.Matches
-	both := s.keepingBoth(m)
+	both := s.tellingApart(m)
+	if len(both) == 0 {
+		both = append(both, hint(onlyIfNew))
+	}
 	switch {
 	case m.Other.Source != inbound.StoredSource:
 		return append(s.oneByOne(m), both...)
 	case d.Doubling == inbound.KnownID:
 		return slices.Concat(s.ignoringNewTags(m), guess.Remedies(moving(ifInputIsRight)), both)
+	case d.Doubling == inbound.OtherSource && s.Roles.IsTable():
+		both = slices.Insert(both, 0, hint("if they are the same events, and the input has only one shop's or the "+
+			"like: name that column in --tag and the other tags in --changing-tag"))
 	}
 	return append(slices.Concat(s.ignoringNewTags(m), both),
 		hint("only if you know that they are the same events: delete the stored ones with rm --id, and import again"))
@@ -77,17 +84,14 @@ func (s *situation) ignoringNewTags(m inbound.Matches) []guess.Remedy {
 	return guess.Remedies(s.Roles.WithoutTags(m.Tags...).Choice("to keep the stored series"))
 }
 
-// keepingBoth returns the ways to keep both events of a match: one for each tag that can tell them apart. Only the user
+// tellingApart returns the ways to keep both events of a match: one for each tag in which they differ. Only the user
 // knows whether that is the shop or the status.
-func (s *situation) keepingBoth(m inbound.Matches) []guess.Remedy {
+func (s *situation) tellingApart(m inbound.Matches) []guess.Remedy {
 	keys := slices.DeleteFunc(slices.Clone(m.Tags), func(key string) bool {
 		own, inRow := m.Row.Series.Tags().Get(key)
 		other, inOther := m.Other.Series.Tags().Get(key)
 		return !inRow || !inOther || own == other
 	})
-	if len(keys) == 0 {
-		return []guess.Remedy{hint(onlyIfNew)}
-	}
 	var choices []guess.Choice
 	for _, key := range keys {
 		meaning := "if they are different events, and the " + key + " of an event never changes"

@@ -10,6 +10,17 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
+const nameIDs = "the stored rows have IDs, so name their column with --id"
+
+// changedTags returns the ways to count rows once that have no IDs, and are stored with another status or the like.
+func (s *situation) changedTags(ctx context.Context, d *inbound.DoublingError) []guess.Remedy {
+	same := s.keepingRoles(guess.Choice{Meaning: "if they are the same rows, and the input is right"})
+	return []guess.Remedy{
+		s.planReplacement(ctx, d.Stored).before(same),
+		{Choice: switching("only if they are other rows", "add")},
+	}
+}
+
 // otherTags returns the ways to count rows once that are stored with other tag keys.
 func (s *situation) otherTags(ctx context.Context, d *inbound.DoublingError) (remedies []guess.Remedy) {
 	ifSame, corrections := conditionOf(d)
@@ -24,7 +35,7 @@ func (s *situation) otherTags(ctx context.Context, d *inbound.DoublingError) (re
 	}
 	switch {
 	case hasIDs && !same.Sets("id"):
-		remedies = append(remedies, hint("the stored rows have IDs, so name their column with --id"))
+		remedies = append(remedies, hint(nameIDs))
 	case isPossible && m.Row.ID.IsZero() && (hasIDs || !d.NeedsNewTags):
 		remedies = guess.Remedies(same)
 	}

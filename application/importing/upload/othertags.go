@@ -28,6 +28,7 @@ type tagGuard struct {
 	checksEvents bool
 
 	possible int // the pairs that there would be if the rows were the stored samples
+	lacked   int // the stored samples with the shared tags of new rows that have no pair
 	found    inbound.DoublingError
 }
 
@@ -219,6 +220,7 @@ func (g *tagGuard) weighUnpaired(rows []row, unpaired map[valueAt][]row, lacked 
 		}
 	}
 	g.possible += min(added, lacked)
+	g.lacked += lacked
 	g.found.NeedsNewTags = g.found.NeedsNewTags || slices.ContainsFunc(rows, func(r row) bool {
 		other, isTied := series[g.sharedSlot(r)]
 		return isTied && other != r.Series.Key()

@@ -127,6 +127,9 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	if err := u.checkSamples(ctx, p); err != nil {
 		return err
 	}
+	if err := u.checkChangedTags(ctx, p); err != nil {
+		return err
+	}
 	if err := u.checkZones(ctx, p); err != nil {
 		return err
 	}
