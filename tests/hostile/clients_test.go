@@ -67,7 +67,8 @@ const queriesMemoryMax = 1536 << 20
 // TestWorstQueries runs ten concurrent queries with the largest allowed results, and ten whose results would be larger.
 func TestWorstQueries(t *testing.T) {
 	tier.Long(t)
-	p, c := start(t, "QUERY_TIMEOUT=5m") // On a busy machine the default would cut the responses short.
+	// On a busy machine the default timeout would cut the responses short.
+	p, c := start(t, "QUERY_TIMEOUT=5m")
 	const hosts, minutes = 1000, 399 // with ten functions just below the limit on values
 	begin := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 	expect(t, c, http.StatusCreated, "POST", "/metrics", batch(20_000, func(i int) string {

@@ -216,11 +216,12 @@ func TestChangedRowsWithoutIDsCountOnce(t *testing.T) {
 func TestFilesForEachStatusAreNoChanges(t *testing.T) {
 	s := newShop(t)
 	log := func(status string, days ...int) string {
-		text := "date,customer,status,m\n"
+		var text strings.Builder
+		text.WriteString("date,customer,status,m\n")
 		for _, day := range days {
-			text += fmt.Sprintf("2025-10-%d,acme,%s,1\n", day, status)
+			fmt.Fprintf(&text, "2025-10-%d,acme,%s,1\n", day, status)
 		}
-		return text
+		return text.String()
 	}
 	s.imports(log("failed", 21, 22), cli.ExitOK)
 	s.imports(log("ok", 20, 21, 22, 23), cli.ExitOK)

@@ -95,7 +95,8 @@ func TestStops(t *testing.T) {
 	open := parse("order status", "1,5,x,open", "id order")
 	f(open, parse("order status", "1,5,x,paid", "id order"),
 		"--move=true", "status of an event never changes: --tag=status")
-	f(open, parse("order status", "1,7,x,paid", "id order"), "status of an event never changes: --tag=status", "rm --id")
+	f(open, parse("order status", "1,7,x,paid", "id order"),
+		"status of an event never changes: --tag=status", "rm --id")
 	f(open, parse("order status channel", "1,5,x,open,web", "id order"),
 		"stored series: --tag=status --value=cost", "--move=true", again)
 
