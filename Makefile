@@ -5,7 +5,7 @@ VERSION ?= $(shell git describe --tags --always --dirty)
 MODULE = github.com/raftmetrics/raftmetrics
 STAMP = -X $(MODULE)/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
-NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 # Without this tag Pebble compiles a C library for zstd, which the Raft log does not use. Every go command gets it, so
 # that they share one build cache.
