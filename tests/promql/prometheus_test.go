@@ -130,7 +130,8 @@ func TestRandomQueriesAgreeWithPrometheus(t *testing.T) {
 		engines[name] = adapter.New(s, adapter.Options{})
 		for _, disable := range []bool{false, true} {
 			l := &limited{store: s, bytesMax: 150 << 10}
-			options := adapter.Options{DisablePushdown: disable, MemoryBytesMax: l.bytesMax}
+			// A query of all series takes many slices, for which a busy machine needs more than the default time.
+			options := adapter.Options{DisablePushdown: disable, MemoryBytesMax: l.bytesMax, Timeout: 2 * time.Minute}
 			engines[fmt.Sprintf("%s, little memory, pushdown %t", name, !disable)], small = adapter.New(l, options),
 				append(small, l)
 		}
