@@ -44,7 +44,9 @@ func TestImportsConserveMoney(t *testing.T) {
 	for _, v := range []verdict{right, warned, stopped, unsettled, wrong} {
 		t.Logf("%s: %d (%.1f %%)", v, counts[v], 100*float64(counts[v])/float64(len(seeds)))
 	}
-	if len(seeds) >= ledgers && 4*counts[right] < 3*len(seeds) {
+	// Among a few random ledgers, the share depends on the traits that were drawn.
+	isRepresentative := !s.hasOtherLedgers || len(seeds) >= 10*ledgers
+	if isRepresentative && 4*counts[right] < 3*len(seeds) {
 		t.Errorf("only %d of %d ledgers are right at once, want three quarters", counts[right], len(seeds))
 	}
 }
