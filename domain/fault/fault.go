@@ -146,7 +146,7 @@ const detailField = "field"
 // Field makes an Invalid error about one named input field; expected completes "expected …".
 func Field(field, problem, expected string) *Error {
 	field = omitMiddle(field, quotedBytesMax) // it may end in the key of a tag
-	return New(Invalid, "invalid_argument", field+": "+Shorten(problem)+"; expected "+expected).
+	return New(Invalid, "invalid_argument", field+": "+Shorten(problem)+"; expected "+Shorten(expected)).
 		WithDetail(detailField, field)
 }
 

@@ -46,7 +46,7 @@ var (
 func Parse(field, text string) (Condition, error) {
 	c, expected := parse(text)
 	if expected != "" {
-		return Condition{}, fault.Field(field, "is "+fault.Quote(text), fault.Shorten(expected))
+		return Condition{}, fault.Field(field, "is "+fault.Quote(text), expected)
 	}
 	return c, nil
 }

@@ -54,10 +54,10 @@ func parseCondition(text string) (condition.Condition, error) {
 		return c, err
 	case c.Text == "":
 		return c, fault.Field("where", "is "+fault.Quote(text),
-			"a text after "+c.Operator+", or "+fault.Shorten(c.Key)+"!~.+ for the series without the tag")
+			"a text after "+c.Operator+", or "+c.Key+"!~.+ for the series without the tag")
 	case strings.ContainsAny(c.Text[:1], `"'`):
 		return c, fault.Field("where", "is "+fault.Quote(text),
-			fault.Shorten(c.Key+c.Operator+strings.Trim(c.Text, `"'`))+", without quotes")
+			c.Key+c.Operator+strings.Trim(c.Text, `"'`)+", without quotes")
 	}
 	return c, nil
 }
