@@ -202,6 +202,13 @@ func TestChangedRowsWithoutIDsCountOnce(t *testing.T) {
 	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "all")
 	s.followAll(s.imports(fmt.Sprintf(orders, "paid"), cli.ExitUsage, "--metric", "all")[:1], 1, "all", [2]int{2, 2500})
 
+	// Another column changes only if the user says so.
+	stages := strings.Replace(orders, "status", "stage", 1)
+	flags := []string{"--metric", "deals", "--tag", "customer", "--changing-tag", "stage", "--value", "amount"}
+	s.imports(fmt.Sprintf(stages, "lead"), cli.ExitOK, flags...)
+	s.followAll(s.imports(fmt.Sprintf(stages, "won"), cli.ExitUsage, flags...)[:1], 1, "deals", [2]int{2, 2500})
+	s.imports(fmt.Sprintf(stages, "lost"), cli.ExitUsage, flags...)
+
 	// The same without --id, after an import with it, gets no command for the same events.
 	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "events", "--id", "order_id")
 	for _, status := range []string{"open", "paid"} {

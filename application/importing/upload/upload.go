@@ -127,9 +127,6 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	if err := u.checkSamples(ctx, p); err != nil {
 		return err
 	}
-	if err := u.checkChangedTags(ctx, p); err != nil {
-		return err
-	}
 	if err := u.checkZones(ctx, p); err != nil {
 		return err
 	}
@@ -154,17 +151,18 @@ func (u *upload) store(ctx context.Context, p *part) error {
 
 // checkSamples looks for stored samples that come back with other tags, or changed by a spreadsheet.
 func (u *upload) checkSamples(ctx context.Context, p *part) error {
-	if !p.needsGuard && len(u.identity.NewTags)+len(u.identity.DroppedTags) == 0 {
+	statuses := newChangedTagGuard(u.target, u.identity)
+	if !p.needsGuard && !statuses.hasKeys() && len(u.identity.NewTags)+len(u.identity.DroppedTags) == 0 {
 		return nil
 	}
 	changes := &guard{target: u.target, moves: u.identity.Moves}
 	tags := &tagGuard{target: u.target, identity: u.identity, checksEvents: p.meetsPlainSamples}
 	if _, err := eachWinner(p.sorter, func(r row) error {
-		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r))
+		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r), statuses.add(ctx, r))
 	}); err != nil {
 		return err
 	}
-	return cmp.Or(tags.finish(ctx), changes.finish(ctx))
+	return cmp.Or(tags.finish(ctx), changes.finish(ctx), statuses.finish(ctx))
 }
 
 // eachWinner visits the rows in order, except the points that a later one supersedes.
