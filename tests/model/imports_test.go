@@ -73,6 +73,33 @@ func (w *world) importRevised() error {
 	return w.audit(oracle.Events)
 }
 
+// importRetagged imports a stored event without an ID for another host, as a tag that can change. The command must
+// stop, and store nothing.
+func (w *world) importRetagged() error {
+	all := w.samples[oracle.Events]
+	lone := slices.DeleteFunc(slices.Clone(w.open(oracle.Events, all)), func(s oracle.Sample) bool {
+		return s.ID != "" || slices.ContainsFunc(all, func(other oracle.Sample) bool {
+			return other.At.Sub(s.At).Abs() < time.Second && (other.Host != s.Host || other.Value != s.Value)
+		})
+	})
+	if len(lone) == 0 {
+		return errSkip
+	}
+	stored := pick(w, lone...)
+	// The file has every copy of the event, as a later export would.
+	rows := slices.DeleteFunc(slices.Clone(all), func(s oracle.Sample) bool { return !s.At.Equal(stored.At) })
+	for i := range rows {
+		rows[i].Host, rows[i].ID = stored.Host+"-renamed", ""
+	}
+	file := w.writeFile(w.unique("import")+".csv", encodeCSV(rows))
+	e := w.importing(&edit{name: "retagged", kind: oracle.Events, mode: uniting}, rows, file,
+		"--metric", string(oracle.Events), "--changing-tag", "host")
+	if err := w.change(archived, e.attempt); !mentions(err, "exit status 2") || !mentions(err, "would count twice") {
+		return errors.Join(errors.New("a changed tag does not stop the import"), err)
+	}
+	return w.audit(oracle.Events)
+}
+
 // importMoved gives a stored event another host, whose series exists, so that no limit rejects it.
 func (w *world) importMoved() error {
 	stored := w.open(oracle.Events, identified(w.samples[oracle.Events]))
