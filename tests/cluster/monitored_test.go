@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -32,6 +33,7 @@ type monitored struct {
 	config     string // the path of prometheus.yml
 	receiver   string // the URL of the server with the paths /hook, /heartbeat and /unreachable
 	heartbeats atomic.Int64
+	finding    string // what check has found wrong with the notifications
 	mu         struct {
 		sync.Mutex
 		delivered map[notification][]string // for each delivery, its time and its sender
@@ -65,6 +67,11 @@ func newMonitored(t *testing.T) *monitored {
 	must(t, os.WriteFile(filepath.Join(filepath.Dir(m.config), "rules.yml"), []byte(rules.String()), 0o600))
 	server := httptest.NewServer(m)
 	t.Cleanup(server.Close)
+	t.Cleanup(func() { // This follows the nodes' logs, so that the end of the output has the cause.
+		if m.finding != "" {
+			t.Log(m.finding)
+		}
+	})
 	m.receiver, m.Fleet = server.URL, prepare(t, 2)
 	return m
 }
@@ -227,12 +234,16 @@ func (m *monitored) check(since time.Time, repeatsMax int) {
 			}
 		}
 		if len(lost) > 0 {
-			err = fmt.Errorf("%d missing: %v", len(lost), lost)
+			ofGroup := maps.Clone(m.mu.delivered)
+			maps.DeleteFunc(ofGroup, func(n notification, _ []string) bool { return n.group != lost[0].group })
+			err = fmt.Errorf("%d missing: %v; the first one's group has delivered %v", len(lost), lost, ofGroup)
 		}
 		return err
 	})
 	if missing != nil || len(repeats) > repeatsMax || len(due) == 0 {
-		t.Fatalf("notifications: %d due, %v; double (at most %d allowed): %q", len(due), missing, repeatsMax, repeats)
+		m.finding = fmt.Sprintf("notifications: %d due, %v; double (at most %d allowed): %q",
+			len(due), missing, repeatsMax, repeats)
+		t.Fatal(m.finding)
 	}
 	t.Logf("notifications: %d due, 0 missing, %d double", len(due), len(repeats))
 }
