@@ -41,7 +41,9 @@ func TestConditionsAreReadAsTheyAreWritten(t *testing.T) {
 		if err != nil {
 			return
 		}
-		if strings.ReplaceAll(text, " ", "") != c.String() || c.Key == "" {
+		// Only the spaces around the operator are dropped. That of "a=! x" is inside the text.
+		key, rest, _ := strings.Cut(text, c.Operator)
+		if strings.TrimSpace(key)+c.Operator+strings.TrimSpace(rest) != c.String() || c.Key == "" {
 			r.Fatalf("%q is %+v", text, c)
 		}
 	})
