@@ -45,7 +45,7 @@ func (r *run) trace() error {
 	if !needed {
 		return nil
 	}
-	if parsed.Contains(comparesLocalWithOffset) {
+	if parsed.Contains(r.comparesLocalWithOffset) {
 		r.notices.reject(messageLocalBound)
 	}
 	plan, err := r.tables.plan(r.stmt.SQL(), parsed, affectsTimes)

@@ -35,14 +35,14 @@ func convertsZone(n *tree.Node) bool {
 }
 
 // comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset, or Z.
-func comparesLocalWithOffset(n *tree.Node) bool {
+func (r *run) comparesLocalWithOffset(n *tree.Node) bool {
 	local, offset := false, false
 	for _, operand := range n.Compared() {
 		if operand.Kind() == tree.KindCast {
 			operand = operand.Operand()
 		}
 		conversions := operand.Find(convertsZone) // a second one leads back to an instant
-		local = local || (len(conversions) == 1 && leavesUTC(conversions[0]))
+		local = local || (len(conversions) == 1 && r.leavesUTC(conversions[0]))
 		text := operand.Text()
 		offset = offset || tree.OffsetEnd.MatchString(text) || tree.Zoned.MatchString(text)
 	}
@@ -50,8 +50,8 @@ func comparesLocalWithOffset(n *tree.Node) bool {
 }
 
 // leavesUTC reports whether a conversion gives the local time of another zone than UTC. AT TIME ZONE gives an instant
-// instead if its operand has no zone, as a literal, a date or a TIMESTAMP.
-func leavesUTC(conversion *tree.Node) bool {
+// instead if its operand has no zone, as a literal, a date, or in PostgreSQL's dialect a cast to TIMESTAMP.
+func (r *run) leavesUTC(conversion *tree.Node) bool {
 	zone, moment := conversion.Arg(1), conversion.Arg(0)
 	if tree.IsAtTimeZone(conversion) {
 		zone, moment = moment, zone
@@ -59,7 +59,8 @@ func leavesUTC(conversion *tree.Node) bool {
 			return tree.SameName(n.ColumnName(), tree.ColumnTime) || tree.SameName(n.ColumnName(), "window_end") ||
 				n.FunctionName() == "now"
 		}
-		if !moment.Contains(isInstant) || tree.HasCast(moment, "DATE") {
+		dropsZone := r.postgres != nil && tree.HasCast(moment, tree.PlainTimestamps...)
+		if !moment.Contains(isInstant) || tree.HasCast(moment, "DATE") || dropsZone {
 			return false
 		}
 	}

@@ -42,3 +42,5 @@ SELECT date_trunc($1::text, time AT TIME ZONE $2), sum(value) FROM usage GROUP B
 SET TIME ZONE 'Europe/Rome'; SELECT date_trunc($1, time), date_part($2, time), sum(value) FROM usage GROUP BY 1, 2 ORDER BY 1, 2; -- $ week | dow
 SELECT date_trunc($1, time, $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; -- $ month | America/New_York
 SET TIME ZONE 'Europe/Rome'; SELECT date_trunc('day', time), sum(value) FROM usage GROUP BY date_trunc('day', time) ORDER BY date_trunc('day', time);
+SELECT count(*) FROM rates WHERE (date_trunc('hour', time::timestamp) AT TIME ZONE 'Asia/Kolkata') <= '2025-03-09 00:00:00-04';
+SELECT count(*) FROM usage WHERE time::timestamp AT TIME ZONE 'America/New_York' > '2025-03-09 00:00:00-04';
