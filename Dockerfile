@@ -15,9 +15,10 @@ ARG VERSION
 RUN head=$(sed 's/^ref: //' .git/HEAD 2>/dev/null); \
     commit=$({ cat ".git/$head"; sed -n "s, $head\$,,p" .git/packed-refs; echo "$head"; } 2>/dev/null | head -n 1 | cut -c 1-12); \
     rm -rf .git \
- && go build -trimpath -buildmode=pie -tags pebblegozstd -gcflags=all=-dwarf=false \
+ && GOFLAGS=$(deploy/goflags.sh) && export GOFLAGS \
+ && go build -trimpath -buildmode=pie \
     -ldflags "-s -w -extldflags=-Wl,--exclude-libs,ALL,--gc-sections -X github.com/raftmetrics/raftmetrics/bootstrap.tagged=${VERSION:-${commit:-unknown}}" -o /raftmetrics . \
- && GOFLAGS=-tags=pebblegozstd deploy/notices.sh >/THIRD_PARTY_NOTICES \
+ && deploy/notices.sh >/THIRD_PARTY_NOTICES \
  && { go clean -cache -modcache || echo "a part of the caches stays in the build stage" >&2; }
 
 FROM ${RUNTIME_IMAGE}

@@ -7,11 +7,10 @@ STAMP = -X $(MODULE)/bootstrap.tagged=$(VERSION)
 SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
-# Without this tag Pebble compiles a C library for zstd, which the Raft log does not use. Every go command gets it, so
-# that they share one build cache.
-BASE_TAGS = pebblegozstd
 HAS_GO := $(shell command -v $(GO) 2>/dev/null)
-export GOFLAGS := $(filter-out -tags=%,$(if $(HAS_GO),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS))) -tags=$(BASE_TAGS)
+export GOFLAGS := $(if $(HAS_GO),$(shell GO='$(GO)' deploy/goflags.sh))
+# The flag -tags replaces the tag of GOFLAGS, so a build with TAGS repeats that tag.
+BASE_TAGS = pebblegozstd
 IS_LINUX = $(filter Linux,$(shell uname))
 # DuckDB exports its symbols for extensions, which are never loaded. Without them the linker drops 13 MB. The Dockerfile
 # and tests/support/node/nodetest have the same flag.
@@ -25,7 +24,7 @@ help: ## list these targets; CONTRIBUTING.md explains .ci/run and .ci/long, whic
 
 .PHONY: build
 build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
-	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
+	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' $(if $(DEBUG),-gcflags=all=) -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
 # zsh and dash do not expand PREFIX=~/.local.
@@ -64,7 +63,7 @@ package: ## build bin/raftmetrics_VERSION_ARCH.deb, with a service for systemd (
 	$(if $(IS_LINUX),,$(error the package can only be built on Linux, such as in the container golang:1.27-bookworm))
 	@rm -rf bin/raftmetrics_*.deb bin/package/_manual
 	deploy/manual.sh bin/package/_manual
-	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -gcflags=all=-dwarf=false -ldflags '-s -w $(UNEXPORT) $(STAMP)' -o bin/package/raftmetrics .
+	$(CROSS) $(PACKAGE_GO) build -trimpath -buildmode=pie -ldflags '-s -w $(UNEXPORT) $(STAMP)' -o bin/package/raftmetrics .
 	$(CROSS) GO=$(GO) deploy/notices.sh >bin/package/THIRD_PARTY_NOTICES
 	libc=$$(readelf --version-info bin/package/raftmetrics | grep -o 'GLIBC_[0-9.]*') && \
 	PACKAGE_VERSION='$(PACKAGE_VERSION)' PACKAGE_ARCH=$(ARCH) LIBC=$$(echo "$$libc" | sort -V | tail -n 1 | cut -d _ -f 2) \

@@ -1,7 +1,6 @@
 # What .ci/run and .ci/long share.
 export CI=true # a test whose program is missing fails, and is not skipped
-# The Makefile explains the tag.
-GOFLAGS="$(go env GOFLAGS | sed 's/-tags=[^ ]*//') -tags=pebblegozstd"
+GOFLAGS=$(deploy/goflags.sh)
 export GOFLAGS
 
 results=()

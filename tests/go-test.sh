@@ -5,8 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
 export SEED=${SEED:-1}
-# The Makefile explains the tag.
-GOFLAGS="$(GOTOOLCHAIN=local "$go" env GOFLAGS | sed 's/-tags=[^ ]*//') -tags=pebblegozstd"
+GOFLAGS=$(deploy/goflags.sh)
 export GOFLAGS
 
 flags=(-json -vet=off) # make lint vets the code.
