@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the server of a commit, such as a release: tests/build-release.sh COMMIT FILE
-# FILE-level6 is the same with the highest format level 6, and stands in for earlier releases.
+# A second program, such as FILE-level7, is linked without the commit's highest format level. It stands in for the
+# release before, and creates clusters whose level has not been raised.
 set -euo pipefail
 commit=$1 file=$2
 [[ $file == /* ]] || file=$PWD/$file
@@ -13,12 +14,11 @@ source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -f - -C "$source"
 cd "$source"
-# Up to 695281ac, timestamps have a method AppendText. Go 1.27's encoding/json calls it, and would store strings where
-# these releases, built with Go 1.26, store numbers.
-if grep -rq 'Timestamp) AppendText' domain; then
-	"$(go env GOROOT)/bin/gofmt" -w -r 'AppendText -> AppendString' adapters domain
-fi
+# Another release of Go may encode data in another way, so the commit is built with the release that it requires.
+required=$(awk '$1 == "go" { print $2 }' go.mod)
+[[ $(go env GOVERSION) == go${required%.*}.* ]] || export GOTOOLCHAIN=go$required
 module=github.com/raftmetrics/raftmetrics
 flags="-w -X $module/bootstrap.tagged=release-${commit:0:12}"
-go build -ldflags "$flags -X $module/application/cluster/meta.supported=6" -o "$file-level6" .
+lower=$(awk -F '"' '/^var supported = / { print $2 - 1 }' application/cluster/meta/level.go)
+go build -ldflags "$flags -X $module/application/cluster/meta.supported=$lower" -o "$file-level$lower" .
 go build -ldflags "$flags" -o "$file" .

@@ -56,9 +56,9 @@ func TestLateSendersLoseNoPage(t *testing.T) {
 			s.push(30*time.Second, 100, "prompt")
 			s.push(20*time.Second, 0, "prompt")
 			s.Node("w2").Kill()
-			// The last release starts the two minutes again when it takes over, and so does a slow failover.
+			// A slow failover starts the two minutes again.
 			s.push(3*time.Minute, 0, "prompt", "late")
-			s.check(back, isMixed)
+			s.check(back)
 		})
 	}
 	t.Parallel()
@@ -159,8 +159,7 @@ func (s *lateSenders) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// check allows the last release to miss the peak of the average, and to record too few hosts.
-func (s *lateSenders) check(back time.Time, isMixed bool) {
+func (s *lateSenders) check(back time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, g := range lateSenderGroups {
@@ -169,14 +168,12 @@ func (s *lateSenders) check(back time.Time, isMixed bool) {
 			for _, at := range s.mu.pages[name] {
 				s.t.Logf("%s paged %v after the outage", name, at.Sub(back).Round(time.Second))
 			}
-			if n := len(s.mu.pages[name]); n > 1 || (n == 0 && !(isMixed && alert == "Average")) {
+			if n := len(s.mu.pages[name]); n != 1 {
 				s.t.Errorf("%s paged %d times, want once", name, n)
 			}
 			delete(s.mu.pages, name)
 		}
-		if !isMixed {
-			must(s.t, s.checkRecorded(s.t.Context(), g))
-		}
+		must(s.t, s.checkRecorded(s.t.Context(), g))
 	}
 	if len(s.mu.pages) > 0 {
 		s.t.Errorf("false pages: %v", s.mu.pages)

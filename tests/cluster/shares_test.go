@@ -32,7 +32,7 @@ func TestSharesAgreeWithEvents(t *testing.T) {
 	s.checkUnknownTags()
 }
 
-// TestUpgradeShares has the last release hold two of three replicas. It computes its part, and rejects the requests.
+// TestUpgradeShares has the last release hold two of three replicas. Each node serves requests.
 func TestUpgradeShares(t *testing.T) {
 	if *releaseFlag == "" {
 		t.Skip("needs two versions of the server: run make test-upgrade")
@@ -45,22 +45,8 @@ func TestUpgradeShares(t *testing.T) {
 	must(t, f.Start(t.Context()))
 	awaitWhole(t, f)
 	s := writeCalls(&truth{Rand: rand.New(rand.NewPCG(testseed.Get(t), 0)), t: t, fleet: f})
-	s.gateways, s.hasOneToken = f.Nodes[:1], true
+	s.gateways, s.hasOneToken = f.Nodes, true
 	s.compareWhileWriting("mixed versions")
-	for _, path := range []string{
-		"/aggregate?metric=calls&agg=share&where=value>1", "/aggregate?metric=calls&agg=count&where=status=500",
-		"/aggregate?metric=calls&agg=count&where=value>1&where=app=web", "/aggregate?metric=calls&of=customer",
-		"/api/v1/query" + parameters("query", `aggregate(calls[5m], "count")`),
-	} {
-		if r, err := f.Nodes[1].Client.Do(t.Context(), http.MethodGet, path, ""); r.Status != http.StatusBadRequest {
-			t.Errorf("the release responds to %s with %d %s %v, want 400", path, r.Status, r.Body, err)
-		}
-	}
-	r, err := f.Nodes[0].Client.Do(t.Context(), http.MethodPut, "/rules/slow",
-		`groups: [{name: g, rules: [{alert: Slow, expr: 'aggregate(calls[5m], "p95") > 1'}]}]`)
-	if r.Status != http.StatusConflict || !strings.Contains(r.Body, "raftmetrics upgrade") {
-		t.Errorf("a rule with aggregate() at level 7: %d %s %v, want a rejection", r.Status, r.Body, err)
-	}
 }
 
 // shares is a cluster with the metric calls, and its events.

@@ -16,26 +16,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/node/nodetest"
 )
 
-// formAtLevel6 returns a running cluster of the last release, linked so that it reads no level above 6.
-func formAtLevel6(t *testing.T) *fleet.Fleet {
+// formAtLevel7 returns a running cluster of the last release, linked so that it reads no level above 7.
+func formAtLevel7(t *testing.T) *fleet.Fleet {
 	t.Helper()
 	if *releaseFlag == "" {
 		t.Skip("needs two versions of the server: run make test-upgrade")
 	}
 	f := prepare(t, 2)
 	for _, n := range f.Nodes {
-		n.Binary = *releaseFlag + "-level6"
+		n.Binary = *releaseFlag + "-level7"
 	}
 	must(t, f.Start(t.Context()))
 	awaitWhole(t, f)
 	return f
 }
 
-// TestUpgradeRaisesTheLevel replaces a node of a cluster at level 6 under load: first beside members that read no
-// more, and then beside the last release, to which it also returns.
+// TestUpgradeRaisesTheLevel replaces a node of a cluster at level 7 under load: first beside members that read no
+// more, and then beside the last release. The other nodes follow, and then all return to the last release.
 func TestUpgradeRaisesTheLevel(t *testing.T) {
 	t.Parallel()
-	f := formAtLevel6(t)
+	f := formAtLevel7(t)
 	l := load(t, f)
 	n := f.Node("w1")
 	_, err := n.Stop(t.Context())
@@ -56,18 +56,23 @@ func TestUpgradeRaisesTheLevel(t *testing.T) {
 	for _, other := range f.Others(n) {
 		replace(t, f, other, *releaseFlag)
 	}
-	expectLevel(t, n, 6)
-	replace(t, f, n, nodetest.Binary())
 	expectLevel(t, n, 7)
-	replace(t, f, n, *releaseFlag)
+	replace(t, f, n, nodetest.Binary())
+	expectLevel(t, n, 8)
+	for _, other := range f.Others(n) {
+		replace(t, f, other, nodetest.Binary())
+	}
+	for _, member := range f.Nodes {
+		replace(t, f, member, *releaseFlag)
+	}
 	settle(t, f, l)
 }
 
-// TestUpgradeOfAKilledCluster starts the nodes of a cluster at level 6 with this version. The first has no quorum, and
+// TestUpgradeOfAKilledCluster starts the nodes of a cluster at level 7 with this version. The first has no quorum, and
 // is killed while it waits. The third stays down until the others serve.
 func TestUpgradeOfAKilledCluster(t *testing.T) {
 	t.Parallel()
-	f := formAtLevel6(t)
+	f := formAtLevel7(t)
 	var s story
 	fillSeries(t, f, 1)
 	s.details = detailsOf(t, f.Nodes[0].Client)
@@ -80,7 +85,7 @@ func TestUpgradeOfAKilledCluster(t *testing.T) {
 	must(t, first.Launch(t.Context()))
 	must(t, fleet.Await(t.Context(), startMax, func(ctx context.Context) error {
 		a, err := first.Client.Do(ctx, http.MethodGet, "/health", "")
-		if err == nil && !strings.Contains(a.Body, "rise from 6 to 7: that needs a majority") {
+		if err == nil && !strings.Contains(a.Body, "rise from 7 to 8: that needs a majority") {
 			err = fmt.Errorf("/health: %s", a.Body)
 		}
 		return err
@@ -93,7 +98,7 @@ func TestUpgradeOfAKilledCluster(t *testing.T) {
 	must(t, first.Launch(t.Context()))
 	must(t, f.Nodes[1].Restart(t.Context()))
 	must(t, first.AwaitReady(t.Context()))
-	expectLevel(t, first, 7)
+	expectLevel(t, first, 8)
 	must(t, f.Nodes[2].Restart(t.Context()))
 	awaitWhole(t, f)
 	s.goOn(t, f, f.Nodes[2])

@@ -164,7 +164,7 @@ func (w *world) mayBeUnrecorded(n notification) bool {
 func (w *world) checkHistory() error {
 	return w.await(0, func(ctx context.Context, c *node.Client) error {
 		response, err := c.Do(ctx, http.MethodGet, "/alerts/notifications", "")
-		if err != nil || response.Status == http.StatusNotFound { // the last release lacks the route
+		if err != nil {
 			return err
 		}
 		var history struct {

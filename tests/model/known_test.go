@@ -1,6 +1,4 @@
 package model
 
 // fixedSinceRelease lists the steps that the last release lacks or gets wrong. They wait until no node runs it.
-var fixedSinceRelease = []string{
-	"read-over-time", "read-shifted", "write-unix-times", "read-sql-aggregate", "senders-separate", "read-shares",
-}
+var fixedSinceRelease []string

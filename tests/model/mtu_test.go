@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
@@ -14,9 +13,6 @@ import (
 
 // setWrongMTU drops a node's large packets. Each node must then serve a large write, or that one be unready.
 func (w *world) setWrongMTU() error {
-	if slices.ContainsFunc(w.Nodes, runsRelease) { // A release may exchange no padding.
-		return errSkip
-	}
 	if err := w.healNodes(); err != nil {
 		return err
 	}

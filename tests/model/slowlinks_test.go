@@ -1,7 +1,6 @@
 package model
 
 import (
-	"slices"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
@@ -10,9 +9,6 @@ import (
 // onSlowLink returns the step that slows down a node's links. Every node must then be ready and serve requests.
 func onSlowLink(inject nodeFault) func(*world) error {
 	return func(w *world) error {
-		if slices.ContainsFunc(w.Nodes, runsRelease) { // A release may take a late response for a lost one.
-			return errSkip
-		}
 		if err := w.healNodes(); err != nil {
 			return err
 		}

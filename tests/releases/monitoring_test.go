@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -34,20 +35,35 @@ const storedRules = `groups:
   - {alert: Silenced, expr: vector(4)}
 `
 
+// aggregatingRule continues storedRules. The samples of partly that were not deleted have the sum aggregatedSum.
 const (
+	aggregatingRule = `  - {record: "stored:sum", expr: 'aggregate(partly[25y], "sum")'}` + "\n"
+	aggregatedSum   = "8"
+)
+
+const (
+	// sharingLevel is the first format level that stores aggregatingRule and sharedDashboardWrite.
+	sharingLevel = 8
 	storedAlerts = 4
 	// evaluationMax bounds the wait for an evaluation of storedRules. A recording waits for up to an interval.
 	evaluationMax = 6 * time.Minute
 )
 
 // ruleResults are the metrics that storedRules write. They get new samples whenever a node runs.
-var ruleResults = []string{"ALERTS", "ALERTS_FOR_STATE", "stored:one"}
+var ruleResults = []string{"ALERTS", "ALERTS_FOR_STATE", "stored:one", "stored:sum"}
 
-// monitoringWrites store a silence, dashboards and the rules.
-var monitoringWrites = []string{
-	`POST /api/v2/silences
+const (
+	silenceWrite = `POST /api/v2/silences
 {"matchers":[{"name":"alertname","value":"Silen.+","isRegex":true}],` +
-		`"startsAt":"2025-11-27T10:00:00Z","endsAt":"2199-01-01T00:00:00Z","createdBy":"ops","comment":"new disks"}`,
+		`"startsAt":"2025-11-27T10:00:00Z","endsAt":"2199-01-01T00:00:00Z","createdBy":"ops","comment":"new disks"}`
+	// rulesWrite is followed by the text of the rule file.
+	rulesWrite           = "PUT /rules/stored\nContent-Type: application/yaml\n"
+	sharedDashboardWrite = `PUT /dashboards/shared
+{"charts":[{"title":"Orders","questions":"metric=orders"}],"markers":"deploy","shared_with":["acme","globex"]}`
+)
+
+// dashboardWrites store the dashboards that every format level has.
+var dashboardWrites = []string{
 	`PUT /dashboards/rooms
 {"charts":[{"title":"Räume","questions":"metric=room&by=host"},{"title":"CPU","questions":"metric=cpu_user"}]}`,
 	`POST /dashboards?name=imported
@@ -55,11 +71,10 @@ var monitoringWrites = []string{
 		`"panels":[{"type":"row","title":"$host","repeat":"host"},{"type":"stat","targets":[{"expr":"room"}]}]}`,
 	`POST /dashboards?name=partial
 {"panels":[{"type":"gauge","title":"Room","targets":[{"expr":"room"}]},{"type":"text","title":"Help"}]}`,
-	"PUT /rules/stored\nContent-Type: application/yaml\n" + storedRules,
 }
 
-// monitoringPaths show what monitoringWrites have stored, and the alerts with their start times.
-var monitoringPaths = []string{"/rules", "/api/v1/alerts", "/api/v2/silences", "/dashboards", "/dashboards/rooms"}
+// monitoringPaths list the rules, the alerts with their start times, the silences and the dashboards.
+var monitoringPaths = []string{"/rules", "/api/v1/alerts", "/api/v2/silences", "/dashboards"}
 
 // monitoring is what a release was monitoring when it was killed.
 type monitoring struct {
@@ -133,14 +148,14 @@ func (h *webhook) await(t *testing.T, alert string, count int) (found []notifica
 }
 
 // storeMonitoring waits until the release has sent the notifications of storedRules, and writes monitoringFile.
-func storeMonitoring(t *testing.T, folder string, deps *services) {
+func storeMonitoring(t *testing.T, folder, rules string, deps *services) {
 	t.Helper()
 	deps.hook.await(t, "Delivered", 1)
 	// The third attempt comes seconds after the first, so the other delivery has been stored by then.
 	attempts := deps.hook.await(t, "Undelivered", 3)
 	deps.routed.await(t, "Delivered", 1)
 	routed := deps.routed.await(t, "Undelivered", 4)
-	recording := monitoring{Rules: storedRules, Undelivered: attempts[0], Unrouted: &routed[0]}
+	recording := monitoring{Rules: rules, Undelivered: attempts[0], Unrouted: &routed[0]}
 	text, err := json.MarshalIndent(recording, "", "  ")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(folder, monitoringFile), append(text, '\n'), 0o600))
@@ -180,6 +195,24 @@ func (m *monitoring) awaitResumed(t *testing.T, s *server, deps *services) {
 	if m.Unrouted != nil {
 		deps.routed.await(t, m.Unrouted.Alert, 1)
 	}
+	if strings.Contains(m.Rules, aggregatingRule) {
+		awaitAggregated(t, c)
+	}
+}
+
+// awaitAggregated waits for a result of aggregatingRule that is too recent to be one of the release.
+func awaitAggregated(t *testing.T, c *node.Client) {
+	t.Helper()
+	must(t, fleet.Await(t.Context(), requestMax, func(ctx context.Context) error {
+		var response struct {
+			Data struct{ Result []struct{ Value [2]any } }
+		}
+		err := c.Get(ctx, "/api/v1/query", &response, "query", "last_over_time(stored:sum[9m])")
+		if result := response.Data.Result; err == nil && (len(result) != 1 || result[0].Value[1] != aggregatedSum) {
+			err = fmt.Errorf("the rule with aggregate() has recorded %v, want %s", result, aggregatedSum)
+		}
+		return err
+	}))
 }
 
 // checkNotified checks that the undelivered notification was the only one, and that it was sent once.

@@ -31,8 +31,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
-// versions has a folder for each release, with what it stored. 695281ac-level6 is from a build of that release whose
-// highest format level (meta.supported) is 6.
+// versions has a folder for each release, with what it stored. A folder such as 7f282547-level7 is from a build of that
+// release whose highest format level (meta.supported) is lower: it is a cluster whose level has not been raised.
 const versions = "../testdata/versions"
 
 // Names in the folder of a release.
@@ -46,6 +46,9 @@ const (
 	archivedMillis = 631188000_000
 	localMillis    = 1764237600_000
 )
+
+// histogramMetric has only native histograms.
+const histogramMetric = "duration_seconds"
 
 // expiryMax bounds the wait until a release forgets what has expired.
 const expiryMax = 2 * time.Minute
@@ -132,8 +135,8 @@ cpu,host=a user=65 1764237600`
 
 // TestStored starts the current program on what each release stored, and restores the release's backup. All of the
 // release's responses still hold: nothing is lost, nothing deleted returns, and retried writes count once. Rules,
-// silences and dashboards exist, alerts keep their start times, and no notification is lost or repeated. With -record
-// it has the release store that data instead.
+// silences, dashboards and the history of notifications exist, separated senders stay apart, alerts keep their start
+// times, and no notification is lost or repeated. With -record it has the release store that data instead.
 func TestStored(t *testing.T) {
 	t.Parallel()
 	if *record != "" {
@@ -351,7 +354,8 @@ func store(t *testing.T, folder string) {
 		a, err := s.exec(t.Context(), request)
 		must(t, err)
 		repeatable := strings.HasPrefix(request, "GET ") || strings.Contains(request, "\nIdempotency-Key: ") ||
-			strings.Contains(request, "\n"+binaryMark) || strings.HasPrefix(request, "POST /v1/metrics")
+			strings.Contains(request, "\n"+binaryMark) || strings.HasPrefix(request, "POST /v1/metrics") ||
+			strings.HasPrefix(request, databaseWrite)
 		switch {
 		case a.absent:
 			t.Logf("skipped, because the release does not have it: %.50q", request)
@@ -377,10 +381,15 @@ func store(t *testing.T, folder string) {
 	for request := range strings.SplitSeq(logged, "\n\n") {
 		record(request)
 	}
-	for _, request := range monitoringWrites {
+	rules, dashboards := storedRules, dashboardWrites
+	if s.formatLevel(t) >= sharingLevel {
+		rules += aggregatingRule
+		dashboards = append(slices.Clone(dashboards), sharedDashboardWrite)
+	}
+	for _, request := range slices.Concat(s.storeSenders(t), dashboards, []string{silenceWrite, rulesWrite + rules}) {
 		record(request)
 	}
-	storeMonitoring(t, folder, deps)
+	storeMonitoring(t, folder, rules, deps)
 	c := node.NewClient(s.url, 1)
 	defer c.Close()
 	awaitExpiry(t, c)
@@ -418,7 +427,7 @@ func queries(t *testing.T, c *node.Client) []string {
 	everything := url.QueryEscape(`{__name__=~".+"}`)
 	now := time.Now().UTC().Format(time.RFC3339Nano)
 	all := []string{
-		"/series", "/cluster/retention", "/api/v1/metadata",
+		"/series", "/cluster/retention", "/api/v1/metadata", "/senders", "/alerts/notifications?to=" + now,
 		"/api/v1/query?time=" + now + "&query=" + everything + url.QueryEscape("[99y]"),
 		"/api/v1/query_exemplars?start=0&end=1764240000&query=" + everything,
 		"/api/v1/query?time=1764237840&query=" + url.QueryEscape("increase(visits_total[4m])"),
@@ -428,8 +437,15 @@ func queries(t *testing.T, c *node.Client) []string {
 		if slices.Contains(ruleResults, name) {
 			selection += "&to=" + now
 		}
-		all = append(all, "/samples?"+selection,
-			"/aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&"+selection)
+		all = append(all, "/samples?"+selection)
+		if name != histogramMetric { // /aggregate rejects native histograms.
+			all = append(all, "/aggregate?window=1s&group_by=host&agg=count,sum,min,max,first,last,increase&"+selection)
+		}
+	}
+	var listed struct{ Dashboards []struct{ Name string } }
+	must(t, c.Get(t.Context(), "/dashboards", &listed))
+	for _, dashboard := range listed.Dashboards {
+		all = append(all, "/dashboards/"+dashboard.Name)
 	}
 	return append(all, monitoringPaths...)
 }
@@ -441,7 +457,7 @@ func remoteWrite(t *testing.T, at int64) string {
 	series := func(name string) prompb.TimeSeries {
 		return prompb.TimeSeries{Labels: []prompb.Label{{Name: "__name__", Value: name}, {Name: "host", Value: "a"}}}
 	}
-	special, histograms := series("special"), series("duration_seconds")
+	special, histograms := series("special"), series(histogramMetric)
 	for i, v := range []float64{
 		math.NaN(), math.Float64frombits(value.StaleNaN), math.Inf(1), math.Inf(-1), math.Copysign(0, -1),
 	} {

@@ -41,12 +41,10 @@ func postgresTable(ctx context.Context, address string, q Query) ([][]string, er
 	defer func() { _ = conn.Close(ctx) }()
 	sql := q.statement("value", "time >= $1 AND time < $2")
 	if q.Window != "" && q.ByHost { // these take their windows from the session's zone
-		_, err := conn.Exec(ctx, "SET TIME ZONE '"+q.Zone.String()+"'")
-		if e, is := errors.AsType[*pgconn.PgError](err); err == nil {
-			sql = strings.Replace(sql, "local_time(time, '"+q.Zone.String()+"'))", "time)::timestamp", 1)
-		} else if !is || e.Code != "0A000" { // as from the last release
+		if _, err := conn.Exec(ctx, "SET TIME ZONE '"+q.Zone.String()+"'"); err != nil {
 			return nil, err
 		}
+		sql = strings.Replace(sql, "local_time(time, '"+q.Zone.String()+"'))", "time)::timestamp", 1)
 	}
 	rows, err := conn.Query(ctx, sql, q.From, q.Until)
 	if err != nil {
