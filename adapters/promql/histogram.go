@@ -2,6 +2,7 @@ package promql
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -24,6 +25,11 @@ func (it *iterator) decode(data []byte) {
 	}
 	stored, ok := payload.DecodeHistogram(data)
 	if !ok {
+		return
+	}
+	// Earlier releases stored such histograms. The engine fails if it adds them, and so must a total of deltas.
+	if it.series.isDelta && math.IsNaN(stored.ZeroThreshold) {
+		it.continueWith(nil, nil, histogram.ErrHistogramZeroThresholdNaN)
 		return
 	}
 	if it.kind != chunkenc.ValNone {
