@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$1
 skipped=("${@:2}")
-steps="vulnerabilities amd64 arm64 image digests"
+steps="patches vulnerabilities amd64 arm64 image digests"
 out=bin/release
 
 fail() {
@@ -20,6 +20,15 @@ notes=$(awk -v heading="## $version " 'index($0 " ", heading) == 1 { found = 1; 
 
 wanted() { [[ " ${skipped[*]} " != *" $1 "* ]]; }
 impossible() { fail "$2; to release without this step, add it to SKIP: make release SKIP=$1"; }
+
+# later_patches lists each direct module that has a later patch release. A module that is required by a commit has none.
+later_patches() {
+	local module required latest
+	while read -r module required; do
+		latest=$(go list -m -f '{{.Version}}' "$module@patch") || return
+		[ "$latest" = "$required" ] || echo "$module@$latest"
+	done < <(awk '/^\t/ && $2 ~ /^v[0-9]+\.[0-9]+\.[0-9]+(\+incompatible)?$/ && !/\/\/ indirect/ { print $1, $2 }' go.mod)
+}
 
 # Check what each step needs before the first long build.
 for step in "${skipped[@]}"; do
@@ -45,6 +54,11 @@ if wanted image && wanted digests; then
 		digest=$(docker image inspect --format '{{index .RepoDigests 0}}' "$image")
 		bases+=("$argument=$digest")
 	done < <(sed -n 's/^ARG \([A-Z]*_IMAGE\)=/\1 /p' Dockerfile)
+fi
+# Security fixes come as patch releases, and govulncheck's database may not list them yet.
+if wanted patches; then
+	patches=$(later_patches) || impossible patches "the releases of the modules cannot be looked up"
+	[ -z "$patches" ] || impossible patches "modules have later patch releases; take them with: go get ${patches//$'\n'/ }"
 fi
 if wanted vulnerabilities; then
 	make --no-print-directory bin/govulncheck

@@ -21,12 +21,12 @@ jobs:
       - uses: actions/upload-artifact@v4.6.2
         with: {name: release, path: bin/release, if-no-files-found: error}
   image:
-    needs: release # which checks for vulnerabilities
+    needs: release # which checks for patch releases and vulnerabilities
     timeout-minutes: 60
     runs-on: ubuntu-24.04 # the Dockerfile compiles in Debian 12
     steps:
       - uses: actions/checkout@v5.0.0
         with: {fetch-depth: 0, persist-credentials: false}
-      - run: make release SKIP='vulnerabilities amd64 arm64'
+      - run: make release SKIP='patches vulnerabilities amd64 arm64'
       - uses: actions/upload-artifact@v4.6.2
         with: {name: image, path: bin/release, if-no-files-found: error}

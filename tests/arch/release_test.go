@@ -8,6 +8,21 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
+// releasedModules has one direct module with releases. Later versions of the other two must not stop a release.
+const releasedModules = `require (
+	example.org/direct v1.2.3
+	example.org/commit v0.0.0-20261126113921-fa68a132eaca
+	example.org/transitive v1.0.0 // indirect
+)
+`
+
+// fakeGo names its architecture, and the latest patch release of a module.
+const fakeGo = `case "$*" in
+env*) echo amd64 ;;
+*direct@patch) [ proxy != "$FAILS" ] && echo "${PATCH:-v1.2.3}" ;;
+*) echo v9.9.9 ;;
+esac`
+
 // TestReleaseSkipsOnlyNamedSteps runs deploy/release.sh in a small repository, with fakes of the programs that build.
 func TestReleaseSkipsOnlyNamedSteps(t *testing.T) {
 	tier.Slow(t)
@@ -20,7 +35,8 @@ func TestReleaseSkipsOnlyNamedSteps(t *testing.T) {
 		"CHANGELOG.md":           "## v1.2.3 (date)\nnotes\n",
 		"docs/page.md":           "",
 		"deploy/kubernetes.yaml": "",
-		"bin/go":                 fake + "echo amd64",
+		"go.mod":                 releasedModules,
+		"bin/go":                 fake + fakeGo,
 		"bin/docker":             fake + `echo "$*"; [ "$1" != "$FAILS" ]`,
 		"bin/govulncheck":        fake + `[ lookup != "$FAILS" ]`,
 		"bin/make": fake +
@@ -33,7 +49,11 @@ func TestReleaseSkipsOnlyNamedSteps(t *testing.T) {
 	}
 	f(release+"arm", 1, "the steps are")
 	f(release+"amd64 arm64 image", 1, "nothing to build")
-	for fails, step := range map[string]string{"version": "image", "pull": "digests", "lookup": "vulnerabilities"} {
+	f("PATCH=v1.2.4"+release+"arm64", 1, "go get example.org/direct@v1.2.4;")
+	f("PATCH=v1.2.4"+release+"arm64 patches", 0, "SKIPPED: patches")
+	for fails, step := range map[string]string{
+		"version": "image", "pull": "digests", "lookup": "vulnerabilities", "proxy": "patches",
+	} {
 		f("FAILS="+fails+release+"arm64", 1, "SKIP="+step)
 		f("FAILS="+fails+release+"arm64 "+step, 0, "SKIPPED: "+step)
 	}
