@@ -111,15 +111,9 @@ await_healthy() {
 	done
 }
 
-# wait_on HOST GUARD ARGUMENT... runs the commands GUARD and then raftmetrics node wait on a machine. If the installed
-# program is too old for that, the one in raftmetrics.deb does it.
+# wait_on HOST GUARD ARGUMENT... runs the commands GUARD and then raftmetrics node wait on a machine.
 wait_on() {
-	if ssh "root@$1" 'raftmetrics node wait --help 2>&1 | grep -q -e --until'; then
-		ssh "root@$1" "$2 raftmetrics node wait ${*:3}"
-	else
-		ssh "root@$1" "$2"' new=$(mktemp -d -p .) && trap "rm -r $new" EXIT && dpkg-deb -x - $new &&
-			$new/usr/bin/raftmetrics' "node wait ${*:3}" <raftmetrics.deb
-	fi
+	ssh "root@$1" "$2 raftmetrics node wait ${*:3}"
 }
 
 # node_id HOST prints the NODE_ID in a machine's raftmetrics.conf.
