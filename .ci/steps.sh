@@ -6,6 +6,8 @@ export GOFLAGS
 results=()
 failures=0
 ahead=
+beside=
+scratch=$(mktemp -d)
 
 record() {
 	printf '=== %s\n' "$1"
@@ -14,13 +16,29 @@ record() {
 
 # step NAME COMMAND... runs a command. Its failure ends the script, unless KEEP_GOING is set.
 step() {
-	local name=$1 since=$SECONDS
+	local name=$1 status=0
 	shift
 	printf '\n=== %s: %s\n' "$name" "$*"
-	if "$@"; then
-		record "$name: passed in $((SECONDS - since)) s"
+	timed "$scratch/step.times" "$@" || status=$?
+	record_outcome "$name" $status "$scratch/step.times"
+}
+
+# timed FILE COMMAND... runs a command, and writes its elapsed, user and system seconds to a file. The subshell keeps
+# the CPU time of background jobs out of them.
+timed() (
+	TIMEFORMAT='%0R %0U %0S'
+	{ time "${@:2}" 2>&3 3>&-; } 3>&2 2>"$1"
+)
+
+# record_outcome NAME STATUS FILE records how a step has ended. FILE is that of timed.
+record_outcome() {
+	local elapsed user system
+	read -r elapsed user system < <(tail -n 1 "$3")
+	local took="$elapsed s (CPU time: $((user + system)) s)"
+	if [ "$2" = 0 ]; then
+		record "$1: passed in $took"
 	else
-		record "$name FAILED after $((SECONDS - since)) s"
+		record "$1 FAILED after $took"
 		failures=$((failures + 1))
 		[ -n "${KEEP_GOING:-}" ] || finish
 	fi
@@ -39,22 +57,50 @@ finish() {
 	exit 0
 }
 
-# work_ahead COMMAND... fills the caches for later steps, with the CPU time that waiting tests leave unused. Those steps
-# follow stop_ahead, do what is left, and report the errors.
-work_ahead() {
+# in_background COMMAND... starts a command that gets only the CPU time which waiting tests leave unused.
+in_background() {
 	set -m # a process group of its own, to end it whole
-	(renice -n 19 "$BASHPID" && "$@") </dev/null >/dev/null 2>&1 &
-	ahead=$!
+	(renice -n 19 "$BASHPID" >/dev/null && "$@") </dev/null &
 	set +m
 }
-stop_ahead() {
-	if [ -n "$ahead" ]; then
-		kill -- "-$ahead" 2>/dev/null || true
-		wait "$ahead" 2>/dev/null || true
-		ahead=
+
+# stop_group [PID] ends a command of in_background.
+stop_group() {
+	if [ -n "$1" ]; then
+		kill -- "-$1" 2>/dev/null || true
+		wait "$1" 2>/dev/null || true
 	fi
 }
-trap stop_ahead EXIT
+
+# work_ahead COMMAND... fills the caches for later steps. Those steps follow stop_ahead, do what is left, and report the
+# errors.
+work_ahead() {
+	in_background "$@" >/dev/null 2>&1
+	ahead=$!
+}
+stop_ahead() {
+	stop_group "$ahead"
+	ahead=
+}
+
+# step_beside NAME COMMAND... starts a step beside the following steps. await_beside prints its output and its result.
+step_beside() {
+	beside_name=$1
+	shift
+	printf '\n=== %s: %s, beside the following steps\n' "$beside_name" "$*"
+	in_background timed "$scratch/beside.times" "$@" >"$scratch/beside.log" 2>&1
+	beside=$!
+}
+await_beside() {
+	local status=0
+	wait "$beside" || status=$?
+	beside=
+	printf '\n=== %s\n' "$beside_name"
+	cat "$scratch/beside.log"
+	record_outcome "$beside_name, beside other steps" $status "$scratch/beside.times"
+}
+
+trap 'stop_ahead; stop_group "$beside"; rm -rf "$scratch"' EXIT
 
 missing=()
 # need notes a Debian package for install_missing, if its command or file is missing.
@@ -82,9 +128,9 @@ chosen() {
 	arguments=$(go run ./tests/choose "$1" $(packages "${@:2}")) && go_test -p 3 -parallel 4 -timeout 30m $arguments
 }
 
-# Most of the race detector's time goes into compiling everything again, which is faster without debug information, and
-# without optimizing the Kubernetes client.
-race_flags=(-race -gcflags=all=-dwarf=false '-gcflags=k8s.io/...=-dwarf=false -N -l')
+# Most of the race detector's time goes into compiling everything again, which is faster without optimizing the
+# Kubernetes client.
+race_flags=(-race '-gcflags=k8s.io/...=-dwarf=false -N -l')
 
 # with_release NAME COMMAND... is a step that needs bin/released, the last release.
 with_release() {

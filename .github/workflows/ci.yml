@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, units, suites, random, cluster, race]
+        part: [quick, lint, units, suites, random, cluster, race]
     timeout-minutes: 90
     runs-on: ubuntu-24.04
     container:

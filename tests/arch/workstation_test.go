@@ -16,8 +16,9 @@ func TestInstallBuildsOnlyAsTheUser(t *testing.T) {
 		"bootstrap/a.go", "domain/a.go", "ports/a.go",
 	}
 	files := map[string]string{
-		"Makefile": read(t, "Makefile"),
-		"bin/go":   fake + `if [ "$1" = build ]; then echo "compiled for ${SUDO_USER:-the user}" >bin/raftmetrics; fi`,
+		"Makefile":          read(t, "Makefile"),
+		"deploy/goflags.sh": read(t, "deploy/goflags.sh"),
+		"bin/go":            fake + `if [ "$1" = build ]; then echo "compiled for ${SUDO_USER:-the user}" >bin/raftmetrics; fi`,
 	}
 	for _, name := range sources {
 		files[name] = ""
