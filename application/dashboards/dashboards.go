@@ -2,7 +2,6 @@
 package dashboards
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,7 +18,6 @@ const kind = "dashboard"
 // Service implements inbound.Dashboards.
 type Service struct {
 	documents outbound.Documents
-	cluster   Cluster
 	memory    aggregate.MemoryBudget
 	decoding  chan struct{} // has a value during a read
 }
@@ -27,8 +25,8 @@ type Service struct {
 var _ inbound.Dashboards = (*Service)(nil)
 
 // New returns a service that stores dashboards in documents, and charges memory with those that it reads.
-func New(documents outbound.Documents, cluster Cluster, memory aggregate.MemoryBudget) *Service {
-	return &Service{documents: documents, cluster: cluster, memory: memory, decoding: make(chan struct{}, 1)}
+func New(documents outbound.Documents, memory aggregate.MemoryBudget) *Service {
+	return &Service{documents: documents, memory: memory, decoding: make(chan struct{}, 1)}
 }
 
 // EachDashboard implements inbound.Dashboards.
@@ -178,7 +176,7 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := cmp.Or(s.checkSharing(d), s.checkConditions(d)); err != nil {
+	if err := checkSharing(d); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	d.Imported = d.Imported || usesImportedFields(d)

@@ -10,7 +10,6 @@ import (
 	"go.uber.org/mock/gomock"
 
 	"github.com/raftmetrics/raftmetrics/application/dashboards"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -19,20 +18,11 @@ import (
 
 const kind = "dashboard"
 
-// level is a cluster of a format level.
-type level cluster.FormatLevel
-
-func (l level) State() *cluster.State {
-	state := &cluster.State{}
-	_ = state.SetFormatLevel(cluster.FormatLevel(l)) // any level is above that of a new state
-	return state
-}
-
 func newService(t *testing.T) (*dashboards.Service, *outboundmock.MockDocumentsMockRecorder) {
 	t.Helper()
 	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 	documents.EXPECT().Sizes(kind).Return(map[string]int{"team": len(stored.Content)}, nil).AnyTimes()
-	return dashboards.New(documents, level(cluster.Level8), &budget{limit: 1 << 20}), documents.EXPECT()
+	return dashboards.New(documents, &budget{limit: 1 << 20}), documents.EXPECT()
 }
 
 // The stored form is released, so it is spelled out.
@@ -189,43 +179,16 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-func TestMarkersAndSharingNeedLevel8(t *testing.T) {
-	f := func(at level, markers string, sharedWith []string, want string) {
+func TestStoredFormOfMarkersAndSharing(t *testing.T) {
+	f := func(markers string, sharedWith []string, want string) {
 		t.Helper()
-		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
-		if want != "" {
-			documents.EXPECT().Put(gomock.Any(), outbound.Document{Kind: kind, Name: "team", Content: []byte(want)})
-		}
+		s, documents := newService(t)
+		documents.Put(gomock.Any(), outbound.Document{Kind: kind, Name: "team", Content: []byte(want)})
 		d := inbound.Dashboard{Name: "team", Variables: []inbound.Variable{}, Markers: &markers, SharedWith: sharedWith}
-		_, err := dashboards.New(documents, at, &budget{}).SetDashboard(t.Context(), d)
-		if (err != nil) != (want == "") || (err != nil && fault.From(err).Code() != "upgrade_needed") {
-			t.Errorf("level %d, markers %q, shared with %q: %v, want to store %q", at, markers, sharedWith, err, want)
+		if _, err := s.SetDashboard(t.Context(), d); err != nil {
+			t.Errorf("markers %q, shared with %q: %v", markers, sharedWith, err)
 		}
 	}
-	f(7, "deploy", []string{}, "")
-	f(7, "", []string{"acme"}, "")
-	f(7, "", []string{}, `{"charts":[]}`)
-	f(8, "deploy", []string{"acme"}, `{"charts":[],"markers":"deploy","shared_with":["acme"]}`)
-}
-
-func TestFiltersThatTheLastReleaseMisreadsNeedLevel8(t *testing.T) {
-	f := func(at level, queries string, isStored bool) {
-		t.Helper()
-		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
-		if isStored {
-			documents.EXPECT().Put(gomock.Any(), gomock.Any())
-		}
-		d := inbound.Dashboard{
-			Name: "team", Variables: []inbound.Variable{}, Markers: new(""), SharedWith: []string{},
-			Charts: []inbound.Chart{{Queries: queries}},
-		}
-		_, err := dashboards.New(documents, at, &budget{}).SetDashboard(t.Context(), d)
-		if (err == nil) != isStored || (err != nil && fault.From(err).Code() != "upgrade_needed") {
-			t.Errorf("level %d, %s: %v, want it stored: %v", at, queries, err, isStored)
-		}
-	}
-	f(7, "metric=m&filter=value%3C%3D300", false)
-	f(7, "metric=m&also=metric%3Dm%26filter%3Dvalue%21%253D45", false)
-	f(7, "metric=m&filter=value%3D300&filter=value!%3Dhigh&filter=value%3E300&part=value%3C%3D300", true)
-	f(8, "metric=m&filter=value%3C%3D300", true)
+	f("", []string{}, `{"charts":[]}`)
+	f("deploy", []string{"acme"}, `{"charts":[],"markers":"deploy","shared_with":["acme"]}`)
 }

@@ -5,23 +5,12 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 // tokenNameBytesMax is the limit of the token file.
 const tokenNameBytesMax = 64
-
-var errUpgradeNeeded = fault.New(fault.Conflict, "upgrade_needed",
-	"markers and sharing need format level 8, since the previous release would drop them; "+
-		"once all nodes run this version, run raftmetrics upgrade")
-
-// Cluster knows the state of the cluster.
-type Cluster interface {
-	// State returns the newest known state without blocking, or nil if there is none yet.
-	State() *cluster.State
-}
 
 func markersOf(d inbound.Dashboard) string {
 	if d.Markers == nil {
@@ -30,20 +19,9 @@ func markersOf(d inbound.Dashboard) string {
 	return *d.Markers
 }
 
-// hasLevel8 reports whether the format level has markers, sharing and all conditions.
-func (s *Service) hasLevel8() bool {
-	state := s.cluster.State()
-	return state != nil && state.FormatLevel() >= cluster.Level8
-}
-
 // checkSharing checks the markers and the sharing of a dashboard as it would be stored.
-func (s *Service) checkSharing(d inbound.Dashboard) error {
-	switch {
-	case markersOf(d) == "" && len(d.SharedWith) == 0:
-		return nil
-	case !s.hasLevel8():
-		return errUpgradeNeeded
-	case len(markersOf(d)) > inbound.DashboardMarkersBytesMax:
+func checkSharing(d inbound.Dashboard) error {
+	if len(markersOf(d)) > inbound.DashboardMarkersBytesMax {
 		return fault.Field("markers", "is too long",
 			fmt.Sprintf("a series selector of at most %d bytes", inbound.DashboardMarkersBytesMax))
 	}

@@ -140,8 +140,7 @@ type Dashboards interface {
 	// AnyRevision. Nil Variables keep the stored ones, and an empty slice removes them. It returns what is stored.
 	// A change of one revision of an imported dashboard must have Imported set, and needs a Version to remove that
 	// version's settings from a chart. It keeps Omitted if that is nil.
-	// Nil Markers and a nil SharedWith keep the stored ones, and empty ones remove them. Storing either below format
-	// level 8 is Conflict (upgrade_needed).
+	// Nil Markers and a nil SharedWith keep the stored ones, and empty ones remove them.
 	// Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)
 	// RemoveDashboard removes a dashboard, or returns NotFound (document_unknown).

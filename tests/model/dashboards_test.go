@@ -45,12 +45,7 @@ func (w *world) shareDashboard() error {
 	w.serial++
 	path := fmt.Sprint("/dashboards/shared", w.serial)
 	const settings = `"markers":"deploy","shared_with":["acme"]`
-	err := w.change(local, call(http.MethodPut, path, `{"charts":[],`+settings+"}"))
-	if err != nil &&
-		(strings.Contains(err.Error(), "upgrade_needed") || strings.Contains(err.Error(), "invalid_json")) {
-		return errSkip // the upgrade has not ended
-	}
-	if err != nil {
+	if err := w.change(local, call(http.MethodPut, path, `{"charts":[],`+settings+"}")); err != nil {
 		return err
 	}
 	return w.change(local, func(ctx context.Context, c *node.Client) error {

@@ -13,8 +13,6 @@ var _ outbound.RuleParser = Parser{}
 type Parser struct {
 	// Enabled are the PromQL features that rules may use.
 	Enabled promconfig.Features
-	// View has the format level of the cluster that stores the files. Without one, Check accepts those of any level.
-	View ClusterView
 }
 
 // Parse implements outbound.RuleParser.
@@ -24,8 +22,5 @@ func (p Parser) Parse(name string, content []byte) ([]rule.Group, error) {
 
 // Check implements outbound.RuleParser.
 func (p Parser) Check(name string, content []byte) error {
-	if err := Check(name, content, promql.RuleParser(p.Enabled.Parser())); err != nil {
-		return err
-	}
-	return p.checkLevel(name, content)
+	return Check(name, content, promql.RuleParser(p.Enabled.Parser()))
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig"
 	"github.com/raftmetrics/raftmetrics/adapters/promconfig/rulefile"
-	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
 func TestExperimentalRulesNeedTheirFeature(t *testing.T) {
@@ -33,37 +32,26 @@ func TestMetadataOfRulesIsRejected(t *testing.T) {
 	f("labels: {metadata: a}", false)
 }
 
-type viewOf struct{ state *cluster.State }
-
-func (v viewOf) State() *cluster.State { return v.state }
-
-func TestStoredRulesWithNewSyntaxNeedLevel8(t *testing.T) {
-	f := func(level cluster.FormatLevel, expression, want string) {
+func TestExpressionsOfStoredRulesAreChecked(t *testing.T) {
+	f := func(expression, want string) {
 		t.Helper()
-		state := new(cluster.State)
-		if err := state.SetFormatLevel(level); err != nil {
-			t.Fatal(err)
-		}
 		text := "groups: [{name: g, rules: [{alert: A, expr: '" + expression + "'}]}]"
-		err := rulefile.Parser{View: viewOf{state}}.Check("a", []byte(text))
+		err := rulefile.Parser{}.Check("a", []byte(text))
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
-			t.Errorf("%s at level %d: %v, want %q", expression, level, err, want)
+			t.Errorf("%s: %v, want %q", expression, err, want)
 		}
 	}
-	f(7, `max_over_time(aggregate(m[5m], "p95")[2m:]) > 1`, "raftmetrics upgrade")
-	f(7, `max(aggregate{aggregate="aggregate("})`, "")
 	for _, expression := range []string{`a bitand 1`, `a.b:c`, `größe`, `a{b.c="d"}`, `sum by (b.c) (rate(a[5m]))`} {
-		f(7, expression, "raftmetrics upgrade")
-		f(8, expression, "")
+		f(expression, "")
 	}
-	f(7, `sum by ("b.c", bitor) (rate({"a.b", "b.c"="d.e"}[5m])) > 0.5 * bitand * a:b # a.b`, "")
-	f(8, `aggregate(m[5m], "p95", "group_by=a") > 1`, "")
-	f(8, `aggregate(m[5m], "share")`, "where: is missing")
-	f(8, `aggregate(m[5m], "share", "where=status>=500")`, "status=~5..")
-	f(8, `aggregate(m[5m], "p95", "top=3")`, "unknown query parameter top")
-	f(8, `aggregate(m[5m], "min,max")`, "one aggregation")
-	f(8, `aggregate(m[5m], "time_avg")`, "hold=15m")
-	f(8, `aggregate(m[5m:1m], "p95")`, "not a subquery")
-	f(8, `aggregate(m[5m] @ 1, "p95")`, "no other modifier")
-	f(8, `aggregate({a="b"}[5m], "p95")`, "one metric")
+	f(`max_over_time(aggregate(m[5m], "p95")[2m:]) > 1`, "")
+	f(`aggregate(m[5m], "p95", "group_by=a") > 1`, "")
+	f(`aggregate(m[5m], "share")`, "where: is missing")
+	f(`aggregate(m[5m], "share", "where=status>=500")`, "status=~5..")
+	f(`aggregate(m[5m], "p95", "top=3")`, "unknown query parameter top")
+	f(`aggregate(m[5m], "min,max")`, "one aggregation")
+	f(`aggregate(m[5m], "time_avg")`, "hold=15m")
+	f(`aggregate(m[5m:1m], "p95")`, "not a subquery")
+	f(`aggregate(m[5m] @ 1, "p95")`, "no other modifier")
+	f(`aggregate({a="b"}[5m], "p95")`, "one metric")
 }

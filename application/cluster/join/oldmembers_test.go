@@ -34,11 +34,12 @@ func TestCheckMembers(t *testing.T) {
 	reading := func(clusterID string, level cluster.FormatLevel) outbound.Introduction {
 		return outbound.Introduction{ClusterID: clusterID, Settings: cluster.Settings{FormatLevel: level}}
 	}
-	f(6, reading("c1", 6), nil, true)
+	const old = cluster.LevelMin - 1
+	f(old, reading("c1", old), nil, true)
 	f(1, reading("c1", 0), nil, true)
 	f(1, outbound.Introduction{}, fault.New(fault.Conflict, "wrong_version", ""), true)
-	f(6, reading("c1", 7), nil, false)
-	f(6, reading("another", 6), nil, false)
-	f(6, outbound.Introduction{}, errUnreachable, false)
-	f(7, reading("c1", 6), nil, false)
+	f(old, reading("c1", cluster.LevelMin), nil, false)
+	f(old, reading("another", old), nil, false)
+	f(old, outbound.Introduction{}, errUnreachable, false)
+	f(cluster.LevelMin, reading("c1", old), nil, false)
 }
