@@ -1979,7 +1979,7 @@ paths:
                 revision: {type: integer, minimum: 0, description: Replace only this revision; 0 only creates a new dashboard}
                 name: {type: string, description: Ignored}
                 imported: {type: boolean, description: Required with the revision of an imported dashboard}
-                version: {type: integer, description: "The dashboard's version. Required with a revision to remove that version's settings from a chart."}
+                version: {type: integer, deprecated: true, description: Ignored}
                 omitted: {$ref: "#/components/schemas/OmittedPanels"}
                 charts: {$ref: "#/components/schemas/Charts"}
                 variables: {$ref: "#/components/schemas/Variables"}
@@ -2182,7 +2182,7 @@ components:
         name: {type: string}
         revision: {type: integer, description: Increases with each change}
         imported: {type: boolean, description: It came from Grafana}
-        version: {type: integer, description: "2 to 4 if it has newer settings; send it back with a change"}
+        version: {type: integer, deprecated: true, description: Only for changes that are sent to a node of the last release}
         omitted: {$ref: "#/components/schemas/OmittedPanels"}
         charts: {$ref: "#/components/schemas/Charts"}
         variables: {$ref: "#/components/schemas/Variables"}

@@ -128,10 +128,9 @@ func (s *Service) update(ctx context.Context, d inbound.Dashboard) (inbound.Dash
 		if err != nil && fault.KindOf(err) != fault.NotFound {
 			return inbound.Dashboard{}, err
 		}
-		if !unconditional && d.Revision == current.Revision {
-			if err := checkClient(d, current); err != nil {
-				return inbound.Dashboard{}, err
-			}
+		isOfCurrent := !unconditional && d.Revision == current.Revision
+		if isOfCurrent && current.Imported && !d.Imported {
+			return inbound.Dashboard{}, errImportedMissing
 		}
 		d.Imported = d.Imported || (keepsImport && current.Imported)
 		if keepsVariables {

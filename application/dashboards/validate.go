@@ -13,10 +13,6 @@ import (
 var variableName = regexp.MustCompile(inbound.VariableNamePattern)
 
 func validate(d inbound.Dashboard) error {
-	if d.Version > inbound.DashboardVersion {
-		return fault.Field("version", fmt.Sprintf("is %d", d.Version),
-			fmt.Sprintf("at most %d; send the dashboard to an upgraded node", inbound.DashboardVersion))
-	}
 	counts := inbound.DashboardCounts{
 		Charts: len(d.Charts), Variables: len(d.Variables), Omitted: len(d.Omitted), Shares: len(d.SharedWith),
 	}

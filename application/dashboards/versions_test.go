@@ -7,7 +7,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/mock/gomock"
 
-	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -57,23 +56,6 @@ func TestNewerSettingsHaveAVersion(t *testing.T) {
 	}
 }
 
-func TestOlderClientsDropNoComparison(t *testing.T) {
-	const plain = "metric=a&figures=max"
-	charts := []inbound.Chart{{Queries: plain + "&compare=1w"}}
-	s, _ := serviceWith(t, inbound.Dashboard{Charts: charts})
-	if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Version != 3 || !cmp.Equal(got.Charts, charts) {
-		t.Errorf("Dashboard = %+v, %v, want version 3 with %v", got, err, charts)
-	}
-	edit := inbound.Dashboard{Revision: 1, Version: 2, Charts: []inbound.Chart{{Queries: plain}}}
-	if _, err := s.SetDashboard(t.Context(), edit); fault.KindOf(err) != fault.Invalid {
-		t.Errorf("an edit by an older console: %v, want it rejected", err)
-	}
-	edit.Version = 3
-	if got, err := s.SetDashboard(t.Context(), edit); err != nil || got.Version != 2 {
-		t.Errorf("SetDashboard = %+v, %v, want version 2 again", got, err)
-	}
-}
-
 func TestThePeriodBeforeHasItsOwnVersion(t *testing.T) {
 	for compare, version := range map[string]int{"period": 4, "1w": 3} {
 		charts := []inbound.Chart{{Queries: "metric=a&from=now%2FM&compare=" + compare}}
@@ -85,38 +67,17 @@ func TestThePeriodBeforeHasItsOwnVersion(t *testing.T) {
 	}
 }
 
-func TestOlderClientsLoseNoSettings(t *testing.T) {
+func TestChangesNeedNoVersion(t *testing.T) {
 	omitted := []inbound.OmittedPanel{{Panel: "Log", Reason: "logs"}}
-	change := func(version int, queries ...string) error {
+	for _, version := range []int{0, 2, 5} {
 		s, _ := serviceWith(t, inbound.Dashboard{
-			Charts: []inbound.Chart{{Queries: "metric=a&decimals=0"}, {Queries: "metric=b"}}, Omitted: omitted,
+			Charts: []inbound.Chart{{Queries: "metric=a&decimals=0&compare=1w"}}, Omitted: omitted,
 		})
-		d := inbound.Dashboard{Revision: 1, Version: version}
-		for _, q := range queries {
-			d.Charts = append(d.Charts, inbound.Chart{Queries: q})
-		}
-		got, err := s.SetDashboard(t.Context(), d)
-		if err == nil && !cmp.Equal(got.Omitted, omitted) {
-			t.Errorf("%q: omitted %v, want %v", queries, got.Omitted, omitted)
-		}
-		return err
-	}
-	for name, err := range map[string]error{
-		"a move":                   change(0, "metric=b", "metric=a&decimals=0"),
-		"a removal":                change(0, "metric=b"),
-		"an edit by a program":     change(0, "metric=c&decimals=0", "metric=b"),
-		"an edit by a new console": change(2, "metric=a", "metric=b"),
-	} {
-		if err != nil {
-			t.Errorf("%s: %v, want it accepted", name, err)
-		}
-	}
-	for name, err := range map[string]error{
-		"an edit by an older console": change(0, "metric=a", "metric=b"),
-		"a later version":             change(inbound.DashboardVersion+1, "metric=b"),
-	} {
-		if fault.KindOf(err) != fault.Invalid {
-			t.Errorf("%s: %v, want it rejected", name, err)
+		charts := []inbound.Chart{{Queries: "metric=a"}}
+		got, err := s.SetDashboard(t.Context(), inbound.Dashboard{Revision: 1, Version: version, Charts: charts})
+		want := inbound.Dashboard{Revision: 2, Version: 2, Charts: charts, Omitted: omitted}
+		if err != nil || !cmp.Equal(got, want) {
+			t.Errorf("with version %d: %+v, %v, want %+v", version, got, err, want)
 		}
 	}
 }

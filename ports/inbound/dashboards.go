@@ -108,16 +108,13 @@ type OmittedPanel struct {
 	Reason string
 }
 
-// DashboardVersion numbers the settings that this release knows. Dashboards with only the first ones have no version.
-const DashboardVersion = 4
-
 // Dashboard is a page of charts, in their order.
 type Dashboard struct {
 	Name     string
 	Revision uint64 // grows with each change
-	// Imported marks a dashboard from Grafana, whose charts consoles without the import would misread.
+	// Imported marks a dashboard from Grafana.
 	Imported bool
-	// Version is what a client must know to edit all charts. In a change, it is what the client knows.
+	// Version is what nodes of release 7f282547 need with a change. This version ignores it in a change.
 	Version   int
 	Charts    []Chart
 	Variables []Variable
@@ -138,8 +135,7 @@ type Dashboards interface {
 	Dashboard(ctx context.Context, name string) (Dashboard, error)
 	// SetDashboard adds a dashboard or replaces the charts of one that has this revision: 0 if there is none, or
 	// AnyRevision. Nil Variables keep the stored ones, and an empty slice removes them. It returns what is stored.
-	// A change of one revision of an imported dashboard must have Imported set, and needs a Version to remove that
-	// version's settings from a chart. It keeps Omitted if that is nil.
+	// A change of one revision of an imported dashboard must have Imported set. It keeps Omitted if that is nil.
 	// Nil Markers and a nil SharedWith keep the stored ones, and empty ones remove them.
 	// Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)

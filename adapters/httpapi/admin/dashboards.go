@@ -84,7 +84,7 @@ func dashboardJSONOf(d inbound.Dashboard) dashboardJSON {
 
 // dashboard is the inverse of dashboardJSONOf. Absent fields stay nil.
 func (j dashboardJSON) dashboard() inbound.Dashboard {
-	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported, Version: j.Version}
+	d := inbound.Dashboard{Name: j.Name, Revision: j.Revision, Imported: j.Imported}
 	d.Markers = j.Markers
 	d.SharedWith = j.SharedWith
 	for _, c := range j.Charts {

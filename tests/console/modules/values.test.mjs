@@ -6,7 +6,7 @@ import { tilesOf } from "../../../adapters/httpapi/console/static/chart/tiles.js
 import { valueText } from "../../../adapters/httpapi/console/static/chart/values.js";
 import { arranged, parseColumns } from "../../../adapters/httpapi/console/static/query/columns.js";
 import { merged } from "../../../adapters/httpapi/console/static/query/merge.js";
-import { read, versionOf } from "../../../adapters/httpapi/console/static/query/query.js";
+import { read } from "../../../adapters/httpapi/console/static/query/query.js";
 
 test("numbers have separators, and follow decimals", () => {
   const f = (value, unit, decimals, want) => assert.equal(valueText({ value, unit, decimals }), want);
@@ -74,10 +74,4 @@ test("a merge ignores filtered labels, unless it would pair unrelated values", (
     (name) => name === "job").map(({ labels }) => labels.job);
   assert.deepEqual(f([0, "x"], [1, "y"]), [undefined, undefined]);
   assert.deepEqual(f([0, "x"], [0, "y"], [1, "y"], [1, "x"]), ["x", "x", "y", "y"]);
-});
-
-test("only newer settings need a newer node", () => {
-  assert.equal(versionOf("metric=up&thresholds=1:ok&reduce=max"), 0);
-  assert.equal(versionOf("metric=up&also=metric%3Dup%26decimals%3D0"), 2);
-  assert.equal(versionOf("metric=up&decimals=0&compare=1w"), 3);
 });

@@ -69,7 +69,7 @@ const hosts = {
     stat("CPU cores", `count(${of("node_cpu_seconds_total", `mode="idle"`)})`),
     stat("Memory", `sum(${of("node_memory_MemTotal_bytes")})`, "bytes"),
     stat("Shortest uptime", `min(time() - ${of("node_boot_time_seconds")})`, "seconds"),
-    chart("Hosts", of("node_uname_info"), { view: "hosts" }), // a release without this view draws the query
+    chart("Hosts", of("node_uname_info"), { view: "hosts" }),
     hostChart("CPU busy", cpuBusy, { unit: "ratio" }),
     chart("CPU by mode", cpuByMode, { unit: "ratio", legend: "{{mode}}", stack: "1" }),
     hostChart("Memory used, peak", `1 - ${leastAvailable} / ${peak("node_memory_MemTotal_bytes")}`,

@@ -1,7 +1,6 @@
 // Reads and changes the dashboards that are stored in the cluster.
 
 import { request } from "../base/api.js";
-import { versionMax, versionOf } from "../query/query.js";
 
 const attemptsMax = 3; // if others change the dashboard concurrently
 
@@ -31,10 +30,7 @@ export async function updateDashboard(name, edit) {
   for (let attempt = 1; ; attempt++) {
     const latest = (await savedDashboard(name)) ?? { name, revision: 0, charts: [] };
     const body = { revision: latest.revision, imported: latest.imported, charts: latest.charts, ...edit(latest) };
-    // Without the version, the node rejects a change that removes newer settings.
-    const needed = body.charts.map(({ questions }) => versionOf(questions));
-    const version = Math.min(versionMax, Math.max(latest.version ?? 0, ...needed));
-    if (version > 0) body.version = version;
+    body.version = latest.version; // A node of release 7f282547 needs it to remove some settings from a chart.
     try {
       return await request(dashboardPath(name), { method: "PUT", body });
     } catch (failure) {
@@ -44,10 +40,10 @@ export async function updateDashboard(name, edit) {
 }
 
 // saveAs stores a dashboard under a name that is not in use.
-export function saveAs(name, { charts = [], variables, markers, shared_with, omitted, imported, version }) {
+export function saveAs(name, { charts = [], variables, markers, shared_with, omitted, imported }) {
   return updateDashboard(name, ({ revision }) => {
     if (revision !== 0) throw new Error("A dashboard with this name exists. Choose another name.");
-    return { charts, variables, markers, shared_with, omitted, imported, version };
+    return { charts, variables, markers, shared_with, omitted, imported };
   });
 }
 

@@ -20,13 +20,6 @@ export { parseFilter } from "../promql/filter.js";
 export { calendar, widthOf, windowOf, windows, zoneOf } from "./windows.js";
 
 export const queriesMax = 32;
-export const versionMax = 4; // of the dashboards whose settings this console knows
-
-// The parameters that came with version 2 of dashboards, as application/dashboards lists them.
-const version2 = {
-  query: { decimals: "", levels: "", ref: "" },
-  chart: { bar: "", columns: "", figures: "", own_range: "" },
-};
 
 // A chart shows one or more queries over the same time range. The fields of the first are merged into the chart's, and
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
@@ -34,14 +27,13 @@ const queryDefaults = {
   mode: "form", metric: "", agg: "avg", by: "", hold: "", part: "", of: "", events: "", promql: "", sql: "",
   unit: "", legend: "",
   reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", listed: "", // of imported panels
-  ...version2.query,
+  decimals: "", levels: "", ref: "",
 };
 const chartDefaults = {
   span: "1h", from: "", to: "", window: "auto", refresh: "", top: "", axis: "", zone: "local",
   view: "", min: "", max: "", style: "", stack: "", thresholds: "",
   text: "", empty: "", caption: "", shares: "", merge: "", // of imported panels
-  ...version2.chart,
-  compare: "", // version 3, and "period" version 4
+  bar: "", columns: "", figures: "", own_range: "", compare: "",
 };
 
 export const queryNames = [...Object.keys(queryDefaults), "filter"];
@@ -78,14 +70,6 @@ export function address(chart) {
   const zone = chart.zone === "local" && dependsOnZone(chart) ? zoneName() : chart.zone;
   const defaults = chart.hasSpan && chart.from === "" ? { ...chartDefaults, span: "" } : chartDefaults;
   return url("#/explore", [...changed({ ...chart, zone }, defaults), ...part(chart), ...also]);
-}
-
-// versionOf returns the version of dashboards before which consoles would drop a setting of a saved chart, or 0.
-export function versionOf(search) {
-  const chart = read(search);
-  if (chart.compare !== "") return chart.compare === "period" ? 4 : 3;
-  const names = Object.keys({ ...version2.query, ...version2.chart });
-  return queries(chart).some((query) => names.some((name) => query[name] !== "")) ? 2 : 0;
 }
 
 // hasRange reports whether somebody has chosen the time range of a chart.
