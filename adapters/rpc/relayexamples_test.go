@@ -134,7 +134,7 @@ func (f filler) makeValid(message proto.Message) {
 		m.Delivery = slices.Repeat(m.GetDelivery(), int(ownership.Receivers))
 		m.Inventory = slices.Repeat(m.GetInventory(), int(ownership.Kinds))
 	case *workerpb.SampleColumn:
-		m.Values = s2.Encode(nil, slices.Repeat([]byte{1}, 3*8))
+		m.Values = s2.EncodeSnappy(nil, slices.Repeat([]byte{1}, 3*8))
 		if f.readsArchive { // A column has a step or times, so each example takes one.
 			m.Times = nil
 		} else {
@@ -150,7 +150,7 @@ func (f filler) makeValid(message proto.Message) {
 		m.TooLarge = false
 	case *workerpb.SweepGroup:
 		m.Tags = []string{"key", "value"}
-		m.Columns = s2.Encode(nil, []byte{7, 0, 0, 0})
+		m.Columns = s2.EncodeSnappy(nil, []byte{7, 0, 0, 0})
 	}
 }
 

@@ -170,7 +170,7 @@ func encodeColumn(c *rawdata.Column) *workerpb.SampleColumn {
 	for _, v := range c.Values() {
 		raw = binary.LittleEndian.AppendUint64(raw, math.Float64bits(v))
 	}
-	m.Values = s2.Encode(nil, raw)
+	m.Values = s2.EncodeSnappy(nil, raw)
 	return m
 }
 

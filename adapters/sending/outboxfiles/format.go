@@ -19,7 +19,7 @@ import (
 //	 4  length of the frame    4 bytes
 //	 8  from, until            8 bytes each
 //	24  log time               8 bytes, nanoseconds
-//	32  data                   an S2 block
+//	32  data                   a Snappy block; releases up to 7f282547 wrote its superset S2
 const headerBytes = 32
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -30,7 +30,7 @@ type frame []byte
 // encodeFrame reuses the memory of buffer.
 func encodeFrame(buffer []byte, r outbox.Record) frame {
 	f := slices.Grow(buffer[:0], headerBytes+s2.MaxEncodedLen(len(r.Data)))
-	f = f[:headerBytes+len(s2.Encode(f[headerBytes:cap(f)], r.Data))]
+	f = f[:headerBytes+len(s2.EncodeSnappy(f[headerBytes:cap(f)], r.Data))]
 	binary.LittleEndian.PutUint32(f[4:], uint32(len(f)))
 	binary.LittleEndian.PutUint64(f[8:], r.From)
 	binary.LittleEndian.PutUint64(f[16:], r.Until)
