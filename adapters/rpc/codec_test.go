@@ -490,18 +490,14 @@ func TestMutatedQueriesAndTables(t *testing.T) {
 	}
 }
 
-// TestRetiredRatesAreRejected sends the forms of rate whose fields or details a node must not ignore.
-func TestRetiredRatesAreRejected(t *testing.T) {
+func TestRateWithoutNeighboursIsRejected(t *testing.T) {
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	framed, bare := encodeQuery(q), encodeQuery(q)
-	framed.Frame = []int64{1, 2}
-	bare.Detail = uint32(aggregate.DetailSteps | aggregate.DetailRates)
-	for field, m := range map[string]*workerpb.Query{"frame": framed, "detail": bare} {
-		if _, err := decodeQuery(m); err == nil || !strings.Contains(err.Error(), field+": ") {
-			t.Errorf("%v, want a rejection that names %s", err, field)
-		}
+	m := encodeQuery(q)
+	m.Detail = uint32(aggregate.DetailSteps | aggregate.DetailRates)
+	if _, err := decodeQuery(m); err == nil || !strings.Contains(err.Error(), "detail: ") {
+		t.Errorf("%v, want a rejection that names the detail", err)
 	}
 }

@@ -29,10 +29,8 @@ import (
 func TestEveryFieldRoundTrips(t *testing.T) {
 	file := workerpb.File_adapters_rpc_workerpb_worker_proto
 	wasSet := map[protoreflect.FullName]bool{
-		"raftmetrics.worker.v1.SweepTable.too_large":   true, // is decoded as an error
-		"raftmetrics.worker.v1.Hold.ends_with_samples": true, // likewise
-		"raftmetrics.worker.v1.Query.frame":            true, // likewise
-		"raftmetrics.worker.v1.Details.sums":           true, // is for further measures, of which there is none
+		"raftmetrics.worker.v1.SweepTable.too_large": true, // is decoded as an error
+		"raftmetrics.worker.v1.Details.sums":         true, // is for further measures, of which there is none
 	}
 	methods := file.Services().Get(0).Methods()
 	for i := range methods.Len() {

@@ -74,9 +74,6 @@ func (s *Server) Flush(ctx context.Context, _ *workerpb.FlushRequest) (*workerpb
 
 // Digest implements workerpb.WorkerHandler. Like Flush, it has no default timeout.
 func (s *Server) Digest(ctx context.Context, req *workerpb.DigestRequest) (*workerpb.DigestResponse, error) {
-	if !req.GetByDay() { // The caller would compare another kind of digest with this one.
-		return nil, encodeFault(errRetired("by_day", "is not set"))
-	}
 	digest, err := s.local.DigestAt(ctx, shard.ID(req.GetShard()), req.GetMark())
 	if err != nil {
 		return nil, encodeFault(err)

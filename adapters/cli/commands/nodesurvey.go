@@ -9,8 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
 )
 
-// The parts of the response to GET /cluster that node wait needs. It guards upgrades, so it must work with older
-// releases, which lack cut_from and disk_failed.
+// The parts of the response to GET /cluster that node wait needs.
 type (
 	replicationResponse struct {
 		Nodes []memberResponse

@@ -56,7 +56,7 @@ type Status struct {
 	Node      cluster.Node
 	ClusterID string // "" while the node belongs to no cluster
 	Settings  cluster.Settings
-	// IsCopy is true for another process with the caller's own identity. Earlier releases do not name their process.
+	// IsCopy is true for another process with the caller's own identity.
 	IsCopy bool
 }
 
@@ -162,7 +162,7 @@ func (x *exchange) readStatus(own *Keyring) (Status, error) {
 	self := Peer{Node: own.Self(), process: own.process}
 	return Status{
 		Node: node, ClusterID: reply.ClusterID, Settings: reply.Settings.settings(),
-		IsCopy: reply.Process != "" && self.isTwinOf(Peer{Node: node, process: reply.Process}),
+		IsCopy: self.isTwinOf(Peer{Node: node, process: reply.Process}),
 	}, err
 }
 

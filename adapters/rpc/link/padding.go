@@ -38,7 +38,7 @@ func (e *MTUError) Error() string {
 func (e *MTUError) Advice() string { return e.Error() }
 
 // CheckPath tests the network between this node and another, on a link of its own. It returns an *MTUError if large
-// packets are lost, and otherwise what Dial would. A node of an earlier release passes with its handshake.
+// packets are lost, and otherwise what Dial would.
 func (d *Dialer) CheckPath(ctx context.Context, address string, node cluster.NodeID) error {
 	// The default, post-quantum key exchange needs more than an Ethernet frame, so it would be lost before the node has
 	// proved that it runs. This link carries no data.
@@ -58,9 +58,6 @@ func (d *Dialer) CheckPath(ctx context.Context, address string, node cluster.Nod
 		return fmt.Errorf("link to %s: %w", address, err)
 	}
 	defer func() { _ = conn.Close() }() // nothing more is sent
-	if !conn.peer.pads {
-		return nil
-	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	err = exchangePadding(conn, PaddingMax)

@@ -664,7 +664,6 @@ type Query struct {
 	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                             // if set, window_width is -1, which nodes without calendar support reject
 	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                     // if the query has timelines
 	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                 // for each of the only groups, one value for each group_by tag
-	Frame         []int64                `protobuf:"zigzag64,15,rep,packed,name=frame,proto3" json:"frame,omitempty"`                         // rejected; only release a1cfe700 sends it
 	WindowOffset  *WindowOffset          `protobuf:"bytes,16,opt,name=window_offset,json=windowOffset,proto3" json:"window_offset,omitempty"` // if set, window_width is -2, which nodes that would ignore the offset reject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -791,13 +790,6 @@ func (x *Query) GetGroups() []string {
 	return nil
 }
 
-func (x *Query) GetFrame() []int64 {
-	if x != nil {
-		return x.Frame
-	}
-	return nil
-}
-
 func (x *Query) GetWindowOffset() *WindowOffset {
 	if x != nil {
 		return x.WindowOffset
@@ -868,13 +860,12 @@ func (x *WindowOffset) GetWindowWidth() int64 {
 
 // Hold is aggregate.Hold.
 type Hold struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Limit           int64                  `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	Now             int64                  `protobuf:"zigzag64,2,opt,name=now,proto3" json:"now,omitempty"`
-	EndsWithSamples bool                   `protobuf:"varint,3,opt,name=ends_with_samples,json=endsWithSamples,proto3" json:"ends_with_samples,omitempty"`
-	Lookback        int64                  `protobuf:"varint,4,opt,name=lookback,proto3" json:"lookback,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Limit         int64                  `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	Now           int64                  `protobuf:"zigzag64,2,opt,name=now,proto3" json:"now,omitempty"`
+	Lookback      int64                  `protobuf:"varint,4,opt,name=lookback,proto3" json:"lookback,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Hold) Reset() {
@@ -919,13 +910,6 @@ func (x *Hold) GetNow() int64 {
 		return x.Now
 	}
 	return 0
-}
-
-func (x *Hold) GetEndsWithSamples() bool {
-	if x != nil {
-		return x.EndsWithSamples
-	}
-	return false
 }
 
 func (x *Hold) GetLookback() int64 {
@@ -4202,7 +4186,7 @@ type DigestRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	Mark          uint64                 `protobuf:"varint,2,opt,name=mark,proto3" json:"mark,omitempty"`
-	ByDay         bool                   `protobuf:"varint,3,opt,name=by_day,json=byDay,proto3" json:"by_day,omitempty"` // required
+	ByDay         bool                   `protobuf:"varint,3,opt,name=by_day,json=byDay,proto3" json:"by_day,omitempty"` // always set, and not read: release 7f282547 requires it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5862,7 +5846,6 @@ type OwnershipReport struct {
 	Jobs                []string               `protobuf:"bytes,14,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	RoutingFailure      string                 `protobuf:"bytes,15,opt,name=routing_failure,json=routingFailure,proto3" json:"routing_failure,omitempty"`
 	FailingIntegrations uint32                 `protobuf:"varint,16,opt,name=failing_integrations,json=failingIntegrations,proto3" json:"failing_integrations,omitempty"`
-	RouterFailover      bool                   `protobuf:"varint,17,opt,name=router_failover,json=routerFailover,proto3" json:"router_failover,omitempty"`
 	Storing             bool                   `protobuf:"varint,18,opt,name=storing,proto3" json:"storing,omitempty"`
 	InFlight            []uint64               `protobuf:"fixed64,19,rep,packed,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	Problems            map[string]string      `protobuf:"bytes,23,rep,name=problems,proto3" json:"problems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // messages by code
@@ -6029,13 +6012,6 @@ func (x *OwnershipReport) GetFailingIntegrations() uint32 {
 		return x.FailingIntegrations
 	}
 	return 0
-}
-
-func (x *OwnershipReport) GetRouterFailover() bool {
-	if x != nil {
-		return x.RouterFailover
-	}
-	return false
 }
 
 func (x *OwnershipReport) GetStoring() bool {
@@ -7282,7 +7258,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xbd\x04\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xad\x04\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -7298,18 +7274,16 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	" \x01(\v2 .raftmetrics.worker.v1.NarrowingR\tnarrowing\x12;\n" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
-	"\x06groups\x18\x0e \x03(\tR\x06groups\x12\x14\n" +
-	"\x05frame\x18\x0f \x03(\x12R\x05frame\x12H\n" +
-	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffsetJ\x04\b\v\x10\f\"a\n" +
+	"\x06groups\x18\x0e \x03(\tR\x06groups\x12H\n" +
+	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffsetJ\x04\b\v\x10\fJ\x04\b\x0f\x10\x10\"a\n" +
 	"\fWindowOffset\x12\x16\n" +
 	"\x06months\x18\x01 \x01(\x12R\x06months\x12\x16\n" +
 	"\x06micros\x18\x02 \x01(\x12R\x06micros\x12!\n" +
-	"\fwindow_width\x18\x03 \x01(\x12R\vwindowWidth\"v\n" +
+	"\fwindow_width\x18\x03 \x01(\x12R\vwindowWidth\"P\n" +
 	"\x04Hold\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x03R\x05limit\x12\x10\n" +
-	"\x03now\x18\x02 \x01(\x12R\x03now\x12*\n" +
-	"\x11ends_with_samples\x18\x03 \x01(\bR\x0fendsWithSamples\x12\x1a\n" +
-	"\blookback\x18\x04 \x01(\x03R\blookback\"h\n" +
+	"\x03now\x18\x02 \x01(\x12R\x03now\x12\x1a\n" +
+	"\blookback\x18\x04 \x01(\x03R\blookbackJ\x04\b\x03\x10\x04\"h\n" +
 	"\bCalendar\x12\x12\n" +
 	"\x04span\x18\x01 \x01(\x03R\x04span\x12\x16\n" +
 	"\x06months\x18\x02 \x01(\x03R\x06months\x12\x16\n" +
@@ -7772,7 +7746,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05known\x18\x01 \x03(\x06R\x05known\x12\x12\n" +
 	"\x04seen\x18\x02 \x01(\x06R\x04seen\"U\n" +
 	"\x11OwnershipResponse\x12@\n" +
-	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xfd\t\n" +
+	"\areports\x18\x01 \x03(\v2&.raftmetrics.worker.v1.OwnershipReportR\areports\"\xda\t\n" +
 	"\x0fOwnershipReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x1a\n" +
@@ -7793,8 +7767,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\fformat_level\x18\x16 \x01(\rR\vformatLevel\x12\x12\n" +
 	"\x04jobs\x18\x0e \x03(\tR\x04jobs\x12'\n" +
 	"\x0frouting_failure\x18\x0f \x01(\tR\x0eroutingFailure\x121\n" +
-	"\x14failing_integrations\x18\x10 \x01(\rR\x13failingIntegrations\x12'\n" +
-	"\x0frouter_failover\x18\x11 \x01(\bR\x0erouterFailover\x12\x18\n" +
+	"\x14failing_integrations\x18\x10 \x01(\rR\x13failingIntegrations\x12\x18\n" +
 	"\astoring\x18\x12 \x01(\bR\astoring\x12\x1b\n" +
 	"\tin_flight\x18\x13 \x03(\x06R\binFlight\x12P\n" +
 	"\bproblems\x18\x17 \x03(\v24.raftmetrics.worker.v1.OwnershipReport.ProblemsEntryR\bproblems\x12%\n" +
@@ -7813,7 +7786,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
 	"\rProblemsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x03\x10\x04\"o\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01J\x04\b\x03\x10\x04J\x04\b\x11\x10\x12\"o\n" +
 	"\bLateStep\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x18\n" +
 	"\asubject\x18\x02 \x01(\tR\asubject\x12\x1b\n" +
