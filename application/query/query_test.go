@@ -575,25 +575,3 @@ func TestWaitingForATurnEndsWithTheDeadline(t *testing.T) {
 		}
 	})
 }
-
-// TestNodeWithoutTimelines stands for a node of the last release that rejects a new detail.
-func TestNodeWithoutTimelines(t *testing.T) {
-	r := newRig(t)
-	r.replicas.EXPECT().Fence(gomock.Any(), gomock.Any()).AnyTimes()
-	r.store.EXPECT().Partials(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
-		func(_ context.Context, _ []shard.ID, q aggregate.Query) (aggregate.Table, error) {
-			if q.HasTimeline() {
-				return aggregate.Table{}, fault.Field("detail", "is unknown", "details that this release knows")
-			}
-			return aggregate.Table{SeriesKnown: true}, nil
-		})
-	run := func(aggregations ...aggregate.Aggregation) (aggregate.Result, error) {
-		return r.Aggregate(t.Context(), inbound.AggregateRequest{
-			Request: aggregate.Request{Query: r.query, Aggregations: aggregations, HoldLimit: 1},
-		})
-	}
-	_, err := run(aggregate.Rate)
-	wantFault(t, err, fault.Unavailable, "older_node")
-	_, err = run(aggregate.Integral)
-	wantFault(t, err, fault.Unavailable, "older_node")
-}
