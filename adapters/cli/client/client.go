@@ -76,7 +76,7 @@ type Client struct {
 // New returns a client for server. The caller must call Close.
 func New(server Server) *Client {
 	c := &Client{server: server, http: &http.Client{
-		Transport:     &http.Transport{DisableCompression: true, TLSClientConfig: server.tlsConfig()},
+		Transport:     &http.Transport{DisableCompression: true, TLSClientConfig: server.TLS},
 		CheckRedirect: keepMethod,
 	}}
 	c.token.Store(&server.Token)
