@@ -1,8 +1,8 @@
 package metric
 
 import (
-	"encoding/hex"
 	"strconv"
+	"uuid"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -26,9 +26,6 @@ const (
 	uuidTextBytes = 36
 )
 
-// uuidGroups has the bytes between the dashes of a UUID.
-var uuidGroups = [...]int{4, 2, 2, 2, 6}
-
 // NewEventID returns the ID with this text, or a fault.Invalid that names the field id.
 func NewEventID(text []byte) (EventID, error) {
 	if id, ok := packUUID(text); ok {
@@ -48,31 +45,14 @@ func NewEventID(text []byte) (EventID, error) {
 
 // packUUID reports false unless String would return text again.
 func packUUID(text []byte) (EventID, bool) {
-	if len(text) != uuidTextBytes {
+	var parsed uuid.UUID
+	if len(text) != uuidTextBytes || parsed.UnmarshalText(text) != nil {
 		return EventID{}, false
 	}
-	packed := append(make([]byte, 0, 1+uuidBytes), packedUUID)
-	at := 0
-	for _, size := range uuidGroups {
-		var err error
-		if packed, err = hex.AppendDecode(packed, text[at:at+2*size]); err != nil {
-			return EventID{}, false
-		}
-		at += 2*size + len("-")
-	}
-	again := appendUUID(make([]byte, 0, uuidTextBytes), packed[1:])
-	return EventID{string(packed)}, string(again) == string(text)
-}
-
-func appendUUID(text, uuid []byte) []byte {
-	for i, size := range uuidGroups {
-		if i > 0 {
-			text = append(text, '-')
-		}
-		text = hex.AppendEncode(text, uuid[:size])
-		uuid = uuid[size:]
-	}
-	return text
+	again, _ := parsed.AppendText(make([]byte, 0, uuidTextBytes)) // never fails
+	packed := [1 + uuidBytes]byte{packedUUID}
+	copy(packed[1:], parsed[:])
+	return EventID{string(packed[:])}, string(again) == string(text)
 }
 
 // IsZero reports whether there is no ID.
@@ -84,7 +64,7 @@ func (id EventID) String() string {
 	case id.IsZero():
 		return ""
 	case id.packed[0] == packedUUID:
-		return string(appendUUID(make([]byte, 0, uuidTextBytes), []byte(id.packed[1:])))
+		return uuid.UUID([]byte(id.packed[1:])).String()
 	}
 	return id.packed[1:]
 }

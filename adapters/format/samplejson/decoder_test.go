@@ -129,6 +129,7 @@ func TestDecodeRejects(t *testing.T) {
 	f(`{"metric_name":"a","value":1,"Value":2}`, bad, "Value: is an unknown member")
 	f(`{"metric_name":"a\ud800","value":1}`, bad, "metric_name: holds a bad escape")
 	f(`{"metric_name":"a\x","value":1}`, bad, "metric_name: holds a bad escape")
+	f("{\"metric_name\":\"\\u0061\xff\",\"value\":1}", bad, "invalid UTF-8")
 	f("{\"metric_name\":\"a\xff\",\"value\":1}", bad, "invalid UTF-8")
 	f(`{"metric_name":"a\u0000","value":1}`, bad, "control characters")
 	f(`{"metric_name":"a","value":1,"timestamp":"yesterday"}`, bad, "timestamp: is \"yesterday\"")

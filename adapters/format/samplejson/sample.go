@@ -1,6 +1,7 @@
 package samplejson
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -108,14 +109,13 @@ func (d *Decoder) readMember(f *fields) error {
 
 // memberName reads a member's name. For an unknown one it returns 0 and the name, for messages.
 func (d *Decoder) memberName() (member, string, error) {
+	start := d.scan.pos
 	raw, escaped, err := d.scan.scanString()
 	if err != nil {
 		return 0, "", err
 	}
 	if escaped {
-		var ok bool
-		d.unescaped, ok = unescape(d.unescaped[:0], raw)
-		if !ok {
+		if !d.unescape(d.scan.data[start:d.scan.pos]) {
 			return 0, fault.Excerpt(raw), nil
 		}
 		raw = d.unescaped
@@ -172,14 +172,26 @@ func (d *Decoder) optionalText(f *fields, name, expected string) (text []byte, g
 		f.bad(name, "is "+s.kind(), expected)
 		return nil, false, s.skipValue(0)
 	}
+	start := s.pos
 	raw, escaped, err := s.scanString()
 	if err != nil || !escaped {
 		return raw, err == nil, err
 	}
-	if d.unescaped, given = unescape(d.unescaped[:0], raw); !given {
-		f.bad(name, "holds a bad escape", "a valid JSON string")
+	given = d.unescape(s.data[start:s.pos])
+	if !given {
+		f.bad(name, badString, "a valid JSON string")
 	}
 	return d.unescaped, given, nil
+}
+
+// badString is the problem of a string that unescape rejects.
+const badString = "holds a bad escape or invalid UTF-8"
+
+// unescape puts the content of a string in quotes into d.unescaped, and reports whether the string is valid.
+func (d *Decoder) unescape(quoted []byte) bool {
+	var err error
+	d.unescaped, err = jsontext.AppendUnquote(d.unescaped[:0], quoted)
+	return err == nil
 }
 
 const idForm = "a string, or a whole number without a point or an exponent"
@@ -252,10 +264,8 @@ func (d *Decoder) finish(f *fields) (problem, err error) {
 func (d *Decoder) series(f *fields) (series metric.Series, problem, err error) {
 	text := string(f.name)
 	if f.escaped {
-		var ok bool
-		d.unescaped, ok = unescape(d.unescaped[:0], f.name)
-		if !ok {
-			return series, fault.Field("metric_name", "holds a bad escape", "a valid JSON string"), nil
+		if !d.unescape([]byte(`"` + text + `"`)) {
+			return series, fault.Field("metric_name", badString, "a valid JSON string"), nil
 		}
 		text = string(d.unescaped)
 	}

@@ -78,14 +78,13 @@ func (d *Decoder) tags(f *fields) (list []metric.Tag, problem, err error) {
 
 // tagString reads a tag's key or value in quotes. Errors refer to it as field.
 func (d *Decoder) tagString(s *scanner, field string) (text string, problem, err error) {
+	start := s.pos
 	raw, escaped, err := s.scanString()
 	if err != nil || !escaped {
 		return string(raw), nil, err
 	}
-	var ok bool
-	d.unescaped, ok = unescape(d.unescaped[:0], raw)
-	if !ok {
-		return "", fault.Field(field, "holds a bad escape", "a valid JSON string"), nil
+	if !d.unescape(s.data[start:s.pos]) {
+		return "", fault.Field(field, badString, "a valid JSON string"), nil
 	}
 	return string(d.unescaped), nil, nil
 }

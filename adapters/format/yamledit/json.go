@@ -1,8 +1,7 @@
 package yamledit
 
 import (
-	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"io"
 
 	"go.yaml.in/yaml/v3"
@@ -10,40 +9,30 @@ import (
 
 // writeJSON encodes a document that was JSON, so that the program that wrote it can still read it.
 func writeJSON(to io.Writer, root *yaml.Node) error {
-	encoder := json.NewEncoder(to)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	var compact bytes.Buffer
-	if err := encodeJSON(&compact, root); err != nil {
-		return err
-	}
-	return encoder.Encode(json.RawMessage(compact.Bytes()))
+	encoder := jsontext.NewEncoder(to, jsontext.WithIndent("  "), jsontext.EscapeForJS(true),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return encodeJSON(encoder, root)
 }
 
 // encodeJSON keeps the order of keys, which decoding into maps would lose.
-func encodeJSON(to *bytes.Buffer, n *yaml.Node) error {
+func encodeJSON(to *jsontext.Encoder, n *yaml.Node) error {
 	if n.Kind == yaml.ScalarNode && n.Tag != "!!str" {
-		to.WriteString(n.Value)
-		return nil
+		return to.WriteValue(jsontext.Value(n.Value))
 	}
 	if n.Kind == yaml.ScalarNode {
-		encoder := json.NewEncoder(to)
-		encoder.SetEscapeHTML(false)
-		return encoder.Encode(n.Value)
+		return to.WriteToken(jsontext.String(n.Value))
 	}
-	brackets, separators := "[]", ",,"
+	begin, end := jsontext.BeginArray, jsontext.EndArray
 	if n.Kind == yaml.MappingNode {
-		brackets, separators = "{}", ",:"
+		begin, end = jsontext.BeginObject, jsontext.EndObject
 	}
-	to.WriteByte(brackets[0])
-	for i, child := range n.Content {
-		if i > 0 {
-			to.WriteByte(separators[i%2])
-		}
+	if err := to.WriteToken(begin); err != nil {
+		return err
+	}
+	for _, child := range n.Content {
 		if err := encodeJSON(to, child); err != nil {
 			return err
 		}
 	}
-	to.WriteByte(brackets[1])
-	return nil
+	return to.WriteToken(end)
 }

@@ -1,6 +1,7 @@
 package response
 
 import (
+	"encoding/json/jsontext"
 	"math"
 	"strconv"
 )
@@ -10,12 +11,7 @@ import (
 func AppendNumber(b []byte, v float64) []byte {
 	const plainMin, plainMax = 1e-6, 1e21
 	if abs := math.Abs(v); abs != 0 && (abs < plainMin || abs >= plainMax) {
-		b = strconv.AppendFloat(b, v, 'e', -1, 64)
-		if n := len(b); b[n-4] == 'e' && b[n-2] == '0' { // JavaScript writes e-07 as e-7
-			b[n-2] = b[n-1]
-			b = b[:n-1]
-		}
-		return b
+		return jsontext.AppendFloat(b, v, 64)
 	}
 	return AppendPlain(b, v)
 }
