@@ -38,7 +38,7 @@ func NewScrubber(c Config, period time.Duration) *Scrubber {
 
 // Run works until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) error {
-	for s.sleep(ctx, idleWait) == nil {
+	for outbound.Sleep(ctx, s.Timer, idleWait) {
 		if err := panics.Catch(func() error { return s.pass(ctx) }); err != nil && ctx.Err() == nil {
 			s.Observer.TaskFailed("scrub the archive", err)
 			s.problem.Store(new("archived days cannot be verified: " + outbound.FaultOf(err).Message()))
@@ -100,7 +100,8 @@ func (s *Scrubber) scrub(ctx context.Context, url string, v archive.Version) err
 	for i := 0; i < len(manifest.Objects) && err == nil; i++ {
 		o := manifest.Objects[i]
 		if err = s.Files.VerifyObject(ctx, url, o); err == nil {
-			err = s.sleep(ctx, time.Duration(o.Bytes)*time.Second/scrubBytesPerSecond)
+			outbound.Sleep(ctx, s.Timer, time.Duration(o.Bytes)*time.Second/scrubBytesPerSecond)
+			err = context.Cause(ctx)
 		}
 	}
 	state := s.state()
@@ -115,14 +116,5 @@ func (s *Scrubber) scrub(ctx context.Context, url string, v archive.Version) err
 		ctx, cancel := context.WithTimeout(ctx, readMax)
 		defer cancel()
 		return s.Cluster.ChangeArchive(ctx, archive.Change{Checked: &archive.Checked{Version: v, Damaged: damaged}})
-	}
-}
-
-func (s *Scrubber) sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-s.Timer.After(d):
-		return nil
 	}
 }

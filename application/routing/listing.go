@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 // listWaitMax is how long a request for the alerts waits for rule groups that are moving to another node.
@@ -70,7 +71,7 @@ func (s *Service) list(ctx context.Context, until time.Duration) (result inbound
 		if result.MissingSources == 0 || s.c.Clock.Monotonic() >= until {
 			break
 		}
-		if !s.sleep(ctx, roundSpacing) {
+		if !outbound.Sleep(ctx, s.c.Timer, roundSpacing) {
 			return result, ctx.Err()
 		}
 	}

@@ -160,13 +160,3 @@ func (s *Service) collect(ctx context.Context, table *routing.Table) (failed map
 	table.Update(snapshots, s.c.Owners.View(), s.c.Clock.Now(), s.c.Clock.Monotonic())
 	return failed, err
 }
-
-// sleep reports whether d has passed before ctx ended.
-func (s *Service) sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-s.c.Timer.After(d):
-		return true
-	}
-}

@@ -43,7 +43,7 @@ const (
 func (s *Service) Run(ctx context.Context) error {
 	s.running.Store(true)
 	for s.c.Router.Config().Generation == 0 {
-		if !s.sleep(ctx, roundSpacing) {
+		if !outbound.Sleep(ctx, s.c.Timer, roundSpacing) {
 			return nil
 		}
 	}
@@ -53,7 +53,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.exiting.Store(true)
 	since := s.c.Clock.Monotonic() // when this node last was not the owner
 	ended := since                 // when its last term ended
-	for s.sleep(ctx, beat.Until(s.c.Clock.Now(), beat.Interval)) {
+	for outbound.Sleep(ctx, s.c.Timer, beat.Until(s.c.Clock.Now(), beat.Interval)) {
 		switch now := s.c.Clock.Monotonic(); {
 		case !s.c.Owners.Owns(routerTask):
 			since = now
@@ -142,7 +142,7 @@ func (t *term) run(ctx context.Context, stopping *sync.WaitGroup) {
 	for ; err != nil; notified, err = t.log.open(ctx) {
 		progress.Advance(ctx)
 		t.setFailure(ctx, err)
-		if !t.sleep(ctx, roundInterval) || !lasts() {
+		if !outbound.Sleep(ctx, t.c.Timer, roundInterval) || !lasts() {
 			return
 		}
 	}
@@ -278,7 +278,7 @@ func (t *term) setLost(groups int, failed map[string]string) {
 }
 
 func (t *term) awaitNextRound(ctx context.Context) {
-	if !t.sleep(ctx, roundSpacing) {
+	if !outbound.Sleep(ctx, t.c.Timer, roundSpacing) {
 		return
 	}
 	select {
@@ -332,7 +332,7 @@ func (*term) GroupKeyPrefix() string { return "" }
 // LastSent implements outbound.RoutingTerm.
 func (t *term) LastSent(ctx context.Context, key string) (routing.LogEntry, error) {
 	for t.c.Clock.Monotonic()-t.began < delivery.InFlightMax && t.c.InFlight.Has(key) {
-		if !t.sleep(ctx, roundSpacing) {
+		if !outbound.Sleep(ctx, t.c.Timer, roundSpacing) {
 			return routing.LogEntry{}, ctx.Err()
 		}
 	}
@@ -357,7 +357,7 @@ func (t *term) retry(ctx context.Context, read func() (routing.LogEntry, error))
 			return entry, nil
 		}
 		t.setFailure(ctx, err)
-		if !t.sleep(ctx, roundSpacing) {
+		if !outbound.Sleep(ctx, t.c.Timer, roundSpacing) {
 			return entry, err
 		}
 	}

@@ -49,7 +49,7 @@ type stream struct {
 func (s *stream) run(ctx context.Context) {
 	if page, err := s.state(ctx, s.shard); err == nil {
 		if _, exists := page.State.Cursor(s.settings.ID); exists {
-			pause(ctx, s.c.Timer, takeoverWait)
+			outbound.Sleep(ctx, s.c.Timer, takeoverWait)
 		}
 	}
 	for failures := 0; ctx.Err() == nil; {
@@ -58,13 +58,13 @@ func (s *stream) run(ctx context.Context) {
 		if err != nil {
 			failures++
 			s.cursor = outbox.Cursor{}
-			pause(ctx, s.c.Timer, clusterBackoff.Delay(failures))
+			outbound.Sleep(ctx, s.c.Timer, clusterBackoff.Delay(failures))
 			continue
 		}
 		failures = 0
 		if !hasMore {
 			s.note(func(p *progress) { *p = progress{} })
-			pause(ctx, s.c.Beat, min(max(s.settings.BatchWait, batchWaitShortest), batchWaitMax))
+			outbound.Sleep(ctx, s.c.Beat, min(max(s.settings.BatchWait, batchWaitShortest), batchWaitMax))
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (s *stream) step(ctx context.Context) (hasMore bool, err error) {
 	s.note(func(p *progress) { p.since = &since })
 	hasMore = records[len(records)-1].Until < page.State.End
 	if s.settings.HasExemplars && !hasMore {
-		pause(ctx, s.c.Timer, exemplarWait)
+		outbound.Sleep(ctx, s.c.Timer, exemplarWait)
 	}
 	return hasMore, s.sendBatch(ctx, records)
 }
@@ -205,7 +205,8 @@ func (s *stream) deliver(ctx context.Context, request outbound.SendRequest, mayB
 		}
 		mayBeStored = mayBeStored || result.MayBeStored
 		s.noteError(result)
-		if !pause(ctx, s.c.Timer, max(s.settings.Backoff.Delay(attempts), min(result.RetryAfter, retryAfterMax))) {
+		delay := max(s.settings.Backoff.Delay(attempts), min(result.RetryAfter, retryAfterMax))
+		if !outbound.Sleep(ctx, s.c.Timer, delay) {
 			return result
 		}
 	}

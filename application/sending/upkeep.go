@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/outbox"
 	"github.com/raftmetrics/raftmetrics/domain/ownership"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
+	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
 const (
@@ -53,7 +54,7 @@ func (s *Service) enforceLimit() {
 func (s *Service) runUpkeep(ctx context.Context) {
 	var unwanted map[ownership.Task]removal
 	refillAt := map[shard.ID]time.Duration{}
-	for pause(ctx, s.c.Beat, s.period()) {
+	for outbound.Sleep(ctx, s.c.Beat, s.period()) {
 		unwanted = s.removeCursors(ctx, unwanted)
 		s.trimMoved(ctx)
 		for _, id := range s.c.Shards {

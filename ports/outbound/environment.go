@@ -1,6 +1,7 @@
 package outbound
 
 import (
+	"context"
 	"time"
 )
 
@@ -23,6 +24,15 @@ type ClusterClock interface {
 type Timer interface {
 	// After returns a channel that receives one value when d has passed.
 	After(d time.Duration) <-chan time.Time
+}
+
+// Sleep waits until d has passed or ctx has ended, and reports whether ctx is still alive.
+func Sleep(ctx context.Context, timer Timer, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-timer.After(d):
+	}
+	return ctx.Err() == nil
 }
 
 // Entropy returns random numbers for identifiers that must be unique. A simulation supplies repeatable ones.

@@ -21,7 +21,7 @@ var retryBackoff = backoff.Exponential{First: time.Second, Max: time.Minute}
 func (p *Pager) sendToAlertmanagers(ctx context.Context) {
 	var sent *notification.Notification
 	var sentAt time.Duration
-	for sleep(ctx, p.c.Timer, tick) {
+	for outbound.Sleep(ctx, p.c.Timer, tick) {
 		page := p.page.Load()
 		now := p.c.Clock.Monotonic()
 		if page == nil || (page == sent && (!page.Fires() || now-sentAt < rule.ResendInterval)) {
@@ -39,7 +39,7 @@ func (p *Pager) sendToAlertmanagers(ctx context.Context) {
 func (p *Pager) sendToWebhook(ctx context.Context) {
 	var attempted, done *notification.Notification
 	failures := 0
-	for wait := tick; sleep(ctx, p.c.Timer, wait); {
+	for wait := tick; outbound.Sleep(ctx, p.c.Timer, wait); {
 		wait = tick
 		page := p.page.Load()
 		if page == done || p.c.Silencer.Mute(page.Labels) {

@@ -94,7 +94,7 @@ func (p *Pager) Outage() error {
 // own loop, so that one that hangs delays no other.
 func (p *Pager) Run(ctx context.Context) error {
 	for p.c.Webhook == nil && p.c.Alertmanagers.Count() == 0 && p.c.Router.Config().Generation == 0 {
-		if !sleep(ctx, p.c.Timer, tick) {
+		if !outbound.Sleep(ctx, p.c.Timer, tick) {
 			return nil
 		}
 	}
@@ -102,7 +102,7 @@ func (p *Pager) Run(ctx context.Context) error {
 	defer loops.Wait()
 	loops.Go(func() {
 		p.detector.probe(ctx)
-		for sleep(ctx, p.c.Timer, probeInterval) {
+		for outbound.Sleep(ctx, p.c.Timer, probeInterval) {
 			p.detector.probe(ctx)
 		}
 	})
@@ -128,7 +128,7 @@ func (p *Pager) notify(ctx context.Context, check func() string) {
 	if p.c.Webhook != nil {
 		loops.Go(func() { p.sendToWebhook(ctx) })
 	}
-	for sleep(ctx, p.c.Timer, tick) {
+	for outbound.Sleep(ctx, p.c.Timer, tick) {
 		p.update(check())
 	}
 }
@@ -139,7 +139,7 @@ func (p *Pager) instance() string { return cmp.Or(p.inherited, p.c.Self.String()
 // save keeps the store up to date.
 func (p *Pager) save(ctx context.Context) {
 	var saved *notification.Notification
-	for sleep(ctx, p.c.Timer, tick) {
+	for outbound.Sleep(ctx, p.c.Timer, tick) {
 		page := p.page.Load()
 		if page == saved {
 			continue

@@ -42,7 +42,7 @@ func (p Prober) probe(ctx context.Context) (failed []shard.ID) {
 	for i := range applied {
 		probes.Go(func() {
 			for p.Writer.Retain(ctx, shard.ID(i), metric.Cutoffs{Default: metric.TimestampMin}) != nil {
-				if !sleep(ctx, p.Timer, checkRetry) {
+				if !outbound.Sleep(ctx, p.Timer, checkRetry) {
 					return
 				}
 			}
@@ -68,14 +68,4 @@ func (p Prober) CheckWrites(ctx context.Context) error {
 
 func unwritable(ids []shard.ID) string {
 	return "writes to " + health.NameShards(ids) + " fail, for lack of a quorum or of a working disk"
-}
-
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, timer outbound.Timer, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.After(d):
-		return true
-	}
 }

@@ -20,7 +20,7 @@ func (p *Pager) route(ctx context.Context) {
 	var routed *notification.Notification
 	var generation uint64
 	stop := func() {}
-	for sleep(ctx, p.c.Timer, tick) {
+	for outbound.Sleep(ctx, p.c.Timer, tick) {
 		page := p.page.Load()
 		loaded := p.c.Router.Config().Generation
 		if page == nil || loaded == 0 || (page == routed && loaded == generation) {
