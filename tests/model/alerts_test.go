@@ -163,10 +163,6 @@ func (w *world) mayBeUnrecorded(n notification) bool {
 // checkHistory finds deliveries that the history claims and no receiver got. It may lack some, after a crash.
 func (w *world) checkHistory() error {
 	return w.await(0, func(ctx context.Context, c *node.Client) error {
-		response, err := c.Do(ctx, http.MethodGet, "/alerts/notifications", "")
-		if err != nil {
-			return err
-		}
 		var history struct {
 			Notifications []struct {
 				Receiver, Result string
