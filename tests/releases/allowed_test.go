@@ -18,8 +18,22 @@ func (d permitted) covers(request, place string) bool {
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
 var allowed = []permitted{}
 
+const untypedNull = "an untyped NULL is no INTEGER"
+
 // allowedResults lists the differences in the results of TestStatements, which CHANGELOG.md names too.
-var allowedResults = []permitted{}
+var allowedResults = []permitted{
+	{httpMark + "SELECT greatest(1, NULL) AS a", "body.columns[3]", untypedNull},
+	{httpMark + "DESCRIBE SELECT NULL AS x", "body.rows", untypedNull},
+	{postgresMark + "DESCRIBE SELECT NULL AS x", "body.rows", untypedNull},
+	{httpMark + "SELECT concat('a', NULL) AS a", "body.columns", untypedNull},
+	{postgresMark + "SELECT concat('a', NULL) AS a", "body.columns", untypedNull},
+	{httpMark + "SELECT 1, 'a', 1.5, NULL", "body.columns[3]", untypedNull},
+	{postgresMark + "SELECT 1, 'a', 1.5, NULL", "body.columns[3]", untypedNull},
+	{httpMark + "SELECT list_zip([1], ['a']) AS z", "body.columns[1]", untypedNull},
+	{httpMark + "SELECT INTERVAL 1 HOUR, INTERVAL '1' DAY", "body.columns[9]", untypedNull},
+	{postgresMark + "SELECT INTERVAL 1 HOUR, INTERVAL '1' DAY", "body.columns[9]", untypedNull},
+	{httpMark + "SELECT row(a,b), [a,b], []", "body.columns[2]", untypedNull},
+}
 
 // corrected lists the wrong results that a release returned for its stored data, with the right ones, by release
 // and request.

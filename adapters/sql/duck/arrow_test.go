@@ -125,3 +125,17 @@ func TestArrowErrors(t *testing.T) {
 		}
 	}
 }
+
+// TestArrowHasUntypedNulls covers the one type that has no buffers, so that a mistake would shift the next column's.
+func TestArrowHasUntypedNulls(t *testing.T) {
+	var got []string
+	const statement = "SELECT NULL AS a, [NULL] AS b, [] AS c, {'d': NULL} AS d, 7 AS e"
+	arrowRead(t, statement, 128<<20, func(b arrow.RecordBatch) {
+		for _, column := range b.Columns() {
+			got = append(got, column.ValueStr(0))
+		}
+	})
+	if got, want := strings.Join(got, " "), `(null) [null] [] {"d":null} 7`; got != want {
+		t.Errorf("the row is %s, want %s", got, want)
+	}
+}

@@ -17,7 +17,6 @@ var dialectSettings = map[string]string{
 	"lambda_syntax":                  "'ENABLE_SINGLE_ARROW'",
 	"error_on_division_by_zero":      "false",
 	"order_by_non_integer_literal":   "true",
-	"legacy_disable_null_type":       "true",
 }
 
 // roundEven replaces round_even and roundbankers. DuckDB's miss a decimal tie, and make 45.5 of 45.55.

@@ -17,7 +17,6 @@ func TestDialectSettings(t *testing.T) {
 		"lambda_syntax":                  {"list_transform([1], x -> x + 1)", "[2]"},
 		"error_on_division_by_zero":      {"coalesce(1 // 0, 1 % 0, -1)", "-1"},
 		"order_by_non_integer_literal":   {"(SELECT 1 ORDER BY true)", "1"},
-		"legacy_disable_null_type":       {"(SELECT column_type FROM (DESCRIBE SELECT NULL))", "INTEGER"},
 	}
 	all := dialectSettings
 	t.Cleanup(func() { dialectSettings = all })
