@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/payload"
+	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
 // decode reads the payload of the current sample.
@@ -27,9 +28,11 @@ func (it *iterator) decode(data []byte) {
 	if !ok {
 		return
 	}
-	// Earlier releases stored such histograms. The engine fails if it adds them, and so must a total of deltas.
-	if it.series.isDelta && math.IsNaN(stored.ZeroThreshold) {
-		it.continueWith(nil, nil, histogram.ErrHistogramZeroThresholdNaN)
+	// Earlier releases stored such histograms. The engine cannot add them, and takes each for a counter reset.
+	if math.IsNaN(stored.ZeroThreshold) {
+		it.continueWith(nil, nil, fault.Newf(fault.Unprocessable, "execution",
+			"the series %.300s has a histogram whose zero threshold is NaN; exclude or delete that series",
+			it.series.labels.String()))
 		return
 	}
 	if it.kind != chunkenc.ValNone {

@@ -20,8 +20,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
 
-const nanThresholdReason = "zero threshold must not be NaN"
-
 func histogramWithThreshold(number int64, threshold float64) *histogram.Histogram {
 	h := tsdbutil.GenerateTestHistogram(number)
 	h.ZeroThreshold = threshold
@@ -50,14 +48,14 @@ func TestNaNThresholdIsRejected(t *testing.T) {
 	}
 	response := do(t, c, http.StatusBadRequest, http.MethodPost, "/api/v1/write", string(snappy.Encode(nil, plain)),
 		"Content-Type", "application/x-protobuf", "Content-Encoding", "snappy")
-	if !strings.Contains(response.Body, nanThresholdReason) {
-		t.Errorf("the response is %s, want %q in it", response.Body, nanThresholdReason)
+	if want := "zero threshold must not be NaN"; !strings.Contains(response.Body, want) {
+		t.Errorf("the response is %s, want %q in it", response.Body, want)
 	}
 	expectData(t, c, "/api/v1/series", `[{"__name__":"latency","job":"valid"}]`, "match[]", "latency")
 }
 
-// TestStoredNaNThresholdFailsItsQueries restores such histograms as an earlier release stored them. A query that adds
-// them must fail, rather than run forever or omit them, and must succeed once they are deleted.
+// TestStoredNaNThresholdFailsItsQueries restores such histograms as an earlier release stored them. A query that reads
+// them must fail and name their series, rather than run forever or count resets. It succeeds once they are deleted.
 func TestStoredNaNThresholdFailsItsQueries(t *testing.T) {
 	t.Parallel()
 	c := connect(t, start(t, t.TempDir(), "SHARDS=1"))
@@ -72,9 +70,12 @@ func TestStoredNaNThresholdFailsItsQueries(t *testing.T) {
 			return do(t, c, status, http.MethodGet, "/api/v1/query?"+form.Encode(), "").Body
 		}
 		const quantile = "histogram_quantile(0.9, sum(rate(%s[5m])))"
-		for _, expression := range []string{quantile, "sum(%s)", `sum_over_time(%s{job="faulty"}[5m])`} {
-			if body := query(http.StatusUnprocessableEntity, expression); !strings.Contains(body, nanThresholdReason) {
-				t.Errorf("%s of %s: %s, want %q in it", expression, name, body, nanThresholdReason)
+		for _, expression := range []string{
+			quantile, "sum(%s)", "sum_over_time(%s[5m])", "histogram_count(sum(increase(%s[5m])))", "resets(%s[5m])",
+		} {
+			const want = `job=\"faulty\"} has a histogram whose zero threshold is NaN`
+			if body := query(http.StatusUnprocessableEntity, expression); !strings.Contains(body, want) {
+				t.Errorf("%s of %s: %s, want %q in it", expression, name, body, want)
 			}
 		}
 		want := query(http.StatusOK, `histogram_quantile(0.9, sum(rate(%s{job="valid"}[5m])))`)
