@@ -8,7 +8,8 @@ SBOM = $(GO) run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.
 NFPM = $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 GOLANGCI = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 HAS_GO := $(shell command -v $(GO) 2>/dev/null)
-export GOFLAGS := $(if $(HAS_GO),$(shell GO='$(GO)' deploy/goflags.sh))
+ALL_GOFLAGS := $(if $(HAS_GO),$(or $(shell GO='$(GO)' deploy/goflags.sh),$(error deploy/goflags.sh has failed)))
+export GOFLAGS := $(filter-out $(if $(DEBUG),-gcflags=all=-dwarf=false),$(ALL_GOFLAGS))
 # The flag -tags replaces the tag of GOFLAGS, so a build with TAGS repeats that tag.
 BASE_TAGS = pebblegozstd
 IS_LINUX = $(filter Linux,$(shell uname))
@@ -24,7 +25,7 @@ help: ## list these targets; CONTRIBUTING.md explains .ci/run and .ci/long, whic
 
 .PHONY: build
 build: ## build bin/raftmetrics; DEBUG=1 keeps the symbols, TAGS=nosdplugins omits discovery for Kubernetes, Docker and Consul
-	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' $(if $(DEBUG),-gcflags=all=) -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
+	$(GO) build -tags '$(BASE_TAGS),$(TAGS)' -ldflags '$(if $(DEBUG),,-s -w) $(UNEXPORT) $(STAMP)' -o bin/raftmetrics .
 
 PREFIX ?= /usr/local
 # zsh and dash do not expand PREFIX=~/.local.
