@@ -21,7 +21,7 @@ func (f *ConnectionFlags) AddTo(cmd *cobra.Command) {
 	flags.StringVar(&f.Token, "token", "",
 		"bearer `token`; default: AUTH_TOKEN, or for the local server one from its token files")
 	flags.StringVar(&f.CA, "ca", "",
-		"PEM `file` with the CA certificates to trust; default: those of the system and SSL_CERT_FILE")
+		"PEM `file` with the CA certificates to trust; default: those of the system or SSL_CERT_FILE")
 	flags.StringVar(&f.ClientCert, "client-cert", "", "PEM `file` with the client certificate to present")
 	flags.StringVar(&f.ClientKey, "client-key", "", "PEM `file` with its key; default: the certificate's file")
 }
