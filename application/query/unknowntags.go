@@ -27,14 +27,15 @@ const (
 func (s *Service) checkTags(ctx context.Context, req *inbound.AggregateRequest, result *aggregate.Result) error {
 	name := req.Query.Metric()
 	// What is known of all series must not reach a caller who may read only some.
-	permission, err := inbound.PermissionOf(ctx)
-	seesAll := err == nil && permission.Reads.IsAll()
+	seesAll := readsAllSeries(ctx)
 	doubted := slices.DeleteFunc(unprovenTags(&req.Request, result), func(key string) bool {
 		return seesAll && s.knownTags.has(name, key)
 	})
 	if len(doubted) == 0 {
 		return nil
 	}
+	// Such a caller cannot tell a typo from a tag that only other series have, as error_type before a first error.
+	rejects := req.UnknownTags == aggregate.RejectUnknownTags && seesAll
 	keys, isComplete := s.tagKeys(ctx, req, doubted)
 	for _, key := range doubted {
 		switch {
@@ -45,15 +46,20 @@ func (s *Service) checkTags(ctx context.Context, req *inbound.AggregateRequest, 
 				result.Warnings,
 				fmt.Sprintf("could not check whether %s has the tag %s", name, key),
 			)
-		case req.UnknownTags == aggregate.RejectUnknownTags && slices.Contains(req.Of, key):
+		case rejects && slices.Contains(req.Of, key):
 			return fault.New(fault.Invalid, "unknown_tag", "of: "+describeUnknownTag(name, key, keys))
-		case req.UnknownTags == aggregate.RejectUnknownTags && isCompared(req.Conditions, key):
+		case rejects && isCompared(req.Conditions, key):
 			return fault.New(fault.Invalid, "unknown_tag", "where: "+describeUnknownTag(name, key, keys))
 		default:
 			result.Warnings = append(result.Warnings, describeUnknownTag(name, key, keys))
 		}
 	}
 	return nil
+}
+
+func readsAllSeries(ctx context.Context) bool {
+	permission, err := inbound.PermissionOf(ctx)
+	return err == nil && permission.Reads.IsAll()
 }
 
 // unprovenTags returns the tags of a request, except those that a series must have had to be in the result.

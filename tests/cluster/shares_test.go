@@ -153,4 +153,7 @@ func (s *shares) checkUnknownTags() {
 	f(node.Token, path+"agg=share&where=status=999&not.plan=x&from=1990&to=1990", http.StatusOK, "")
 	f(node.Token, path+"not.secret=y", http.StatusOK, "")
 	f(partToken, path+"not.secret=y", http.StatusOK, "no series of calls has the tag secret")
+	f(partToken, path+"agg=share&where=secret=x", http.StatusOK, `"share":0}`)
+	f(partToken, path+"agg=share&where=secret=x", http.StatusOK, `"warnings":["no series of calls has the tag secret`)
+	f(partToken, path+"agg=count_distinct&of=secret", http.StatusOK, `"count_distinct":0}`)
 }
