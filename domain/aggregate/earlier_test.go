@@ -47,8 +47,9 @@ func TestPreviousRepeatsWhatHolds(t *testing.T) {
 	for _, ranking := range []*aggregate.Ranking{nil, {Count: 1}} {
 		req := repeating(t, "last", 0)
 		req.Ranking = ranking
-		if _, err := search(req, acme, birch); !errors.Is(err, aggregate.ErrSilentGroups) {
-			t.Errorf("without hold, ranked by %v: %v, want %v", ranking, err, aggregate.ErrSilentGroups)
+		_, err := search(req, acme, birch)
+		if !errors.Is(err, aggregate.ErrNoHold) || !strings.Contains(err.Error(), `such as {host="birch"}`) {
+			t.Errorf("without hold, ranked by %v: %v, want an error that names birch", ranking, err)
 		}
 	}
 }
