@@ -367,19 +367,25 @@ func TestNotFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).Times(3)
+	r.replicas.EXPECT().Fence(gomock.Any(), r.shards).Return(nil).AnyTimes()
 	r.store.EXPECT().Partials(gomock.Any(), r.shards, sameQuery(r.query)).Return(aggregate.Table{}, nil)
-	ofCPU := gomock.Cond(func(q reads.Latest) bool { return q.Metric == cpu(t) })
-	r.store.EXPECT().Latest(gomock.Any(), r.shards, ofCPU).Return(metric.Sample{}, false, nil).Times(2)
 	_, err = r.aggregate(t.Context(), linearizable)
 	wantFault(t, err, fault.NotFound, "metric_not_found")
-	_, err = r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t)})
-	wantFault(t, err, fault.NotFound, "metric_not_found")
-	_, err = r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t), Matchers: matchers})
-	wantFault(t, err, fault.NotFound, "metric_not_found")
-	if !strings.Contains(err.Error(), "no finite sample with these tags") {
-		t.Errorf("got %v, want no claim that the series is missing", err)
+
+	f := func(matchers metric.Matchers, listed []string, want string) {
+		t.Helper()
+		ofCPU := gomock.Cond(func(q reads.Latest) bool { return q.Metric == cpu(t) })
+		r.store.EXPECT().Latest(gomock.Any(), r.shards, ofCPU).Return(metric.Sample{}, false, nil)
+		r.store.EXPECT().ListSeries(gomock.Any(), r.shards, gomock.Any()).Return(listed, nil)
+		_, err := r.Latest(t.Context(), inbound.LatestRequest{Metric: cpu(t), Matchers: matchers})
+		wantFault(t, err, fault.NotFound, "metric_not_found")
+		if !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
+	f(metric.Matchers{}, nil, `metric "cpu" has no sample; check the name`)
+	f(matchers, nil, `metric "cpu" has no sample with these tags; check the name and the tags`)
+	f(matchers, []string{"cpu"}, "has no finite sample with these tags; use PromQL for native histograms and NaNs")
 }
 
 func TestKnownMetricWithoutSamplesInRangeIsNoError(t *testing.T) {
