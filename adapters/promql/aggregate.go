@@ -140,6 +140,7 @@ func (x *execution) computeAggregate(
 		return nil, err
 	}
 	req.Requirement = from.requirement
+	req.Purpose = x.engine.options.Purpose
 	req.Now = metric.Timestamp(x.engine.options.Now().UnixMicro())
 	req.UnknownTags = aggregate.WarnOfUnknownTags // A rule must not fail until its first error has been recorded.
 	selector, _ := of.VectorSelector.(*parser.VectorSelector)

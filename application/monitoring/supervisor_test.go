@@ -43,7 +43,8 @@ func supervise(t *testing.T, c monitoring.SupervisorConfig) *supervised {
 	s.documents.Changed().Return(s.changed).AnyTimes()
 	s.documents.List(gomock.Any())
 	s.scraper.ScrapeNodes(gomock.Len(0))
-	c.Loader = rulefiles.NewLoader(rulefiles.New(documents, parser), s.registry, outboundmock.NewMockObserver(ctrl))
+	files := rulefiles.New(documents, parser, nil)
+	c.Loader = rulefiles.NewLoader(files, s.registry, outboundmock.NewMockObserver(ctrl))
 	c.Registry, c.View, c.Scraper = s.registry, meta.NewView(states.New(t, "a", "b")), scraper
 	supervisor := monitoring.NewSupervisor(c)
 	mark := func(started *atomic.Bool) monitoring.Task {

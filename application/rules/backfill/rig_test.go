@@ -47,7 +47,8 @@ func newRig(t *testing.T, groups ...rule.Group) *rig {
 	r := &rig{
 		t: t, engine: engine.EXPECT(), recorder: recorder.EXPECT(), queries: queries.EXPECT(),
 		config: backfill.Config{
-			Files: rulefiles.New(documents, parser), Registry: rules.NewRegistry(), Engine: engine, Recorder: recorder,
+			Files: rulefiles.New(documents, parser, nil), Registry: rules.NewRegistry(),
+			Engine: engine, Recorder: recorder,
 			Queries: queries, View: meta.NewView(states.New(t, "a")), Clock: states.Clock{}, Timer: states.Clock{},
 			History: retention.History{Documents: documents},
 		},

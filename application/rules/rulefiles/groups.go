@@ -67,6 +67,9 @@ func (s *Service) tryEdit(
 	if err != nil {
 		return false, err
 	}
+	if err := s.checkExpressions(ctx, name, d.Content, s.groupsOf(name, content)); err != nil {
+		return false, err
+	}
 	if content == nil {
 		err = s.documents.Delete(ctx, kind, name, d.Revision)
 	} else {

@@ -17,12 +17,13 @@ const kind = "rule file"
 type Service struct {
 	documents outbound.Documents
 	parser    outbound.RuleParser
+	checker   ExpressionChecker
 	editing   chan struct{} // holds a value during an edit of a group
 }
 
 // New returns a service that stores rule files in documents.
-func New(documents outbound.Documents, parser outbound.RuleParser) *Service {
-	return &Service{documents: documents, parser: parser, editing: make(chan struct{}, 1)}
+func New(documents outbound.Documents, parser outbound.RuleParser, checker ExpressionChecker) *Service {
+	return &Service{documents: documents, parser: parser, checker: checker, editing: make(chan struct{}, 1)}
 }
 
 // Files returns all files, sorted by name.
@@ -85,8 +86,11 @@ func (s *Service) SetFile(
 	if len(groups) == 0 {
 		return f, false, errNoGroups
 	}
-	_, err = s.documents.Get(kind, name)
+	stored, err := s.documents.Get(kind, name)
 	added = fault.KindOf(err) == fault.NotFound
+	if err := s.checkExpressions(ctx, name, stored.Content, groups); err != nil {
+		return f, false, err
+	}
 	if _, err := s.documents.Put(ctx,
 		outbound.Document{Kind: kind, Name: name, Revision: outbound.AnyRevision, Content: content}); err != nil {
 		return f, false, err

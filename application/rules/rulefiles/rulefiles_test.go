@@ -25,6 +25,7 @@ var (
 )
 
 // rig is a service on mocks. Its parser returns one group that is named like the content, except for "invalid" and "".
+// The group has a rule for each of the content's parts between commas.
 type rig struct {
 	*rulefiles.Service
 	ctrl      *gomock.Controller
@@ -43,14 +44,18 @@ func newRig(t *testing.T) rig {
 		case "":
 			return nil, nil
 		}
-		return []rule.Group{{File: file, Name: string(content)}}, nil
+		group := rule.Group{File: file, Name: string(content)}
+		for expression := range strings.SplitSeq(group.Name, ",") {
+			group.Rules = append(group.Rules, rule.Rule{Alert: "A", Expression: expression})
+		}
+		return []rule.Group{group}, nil
 	}
 	parser.EXPECT().Parse(gomock.Any(), gomock.Any()).DoAndReturn(parse).AnyTimes()
 	parser.EXPECT().Unwrap(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ string, content []byte) ([]byte, error) {
 			return bytes.TrimPrefix(content, []byte("wrapped ")), nil
 		})
-	return rig{rulefiles.New(documents, parser), ctrl, documents.EXPECT(), parser.EXPECT()}
+	return rig{rulefiles.New(documents, parser, checker{}), ctrl, documents.EXPECT(), parser.EXPECT()}
 }
 
 func file(name, content string) outbound.Document {
