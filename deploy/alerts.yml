@@ -281,7 +281,7 @@ groups:
         expr: raftmetrics_rules_outdated_matchers > 0
         labels: {severity: warning}
         annotations:
-          summary: "rules or routes on {{ $labels.instance }} miss series by their le or quantile; GET /health says which"
+          summary: "rules or routes on {{ $labels.instance }} have matchers that miss series; GET /health says which"
           runbook: docs/reference/alerts.md#raftmetricsmatchersoutdated
       - alert: RaftMetricsRemoteWriteBehind
         expr: max by (job, destination) (raftmetrics_remote_write_lag_seconds) > 300

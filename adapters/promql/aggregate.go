@@ -151,6 +151,13 @@ func (x *execution) computeAggregate(
 	if n.width <= 0 {
 		return nil, errAggregate("its range must be at least 1ms")
 	}
+	if len(req.Suspects) > 0 && req.Purpose == aggregate.ForClient && t.steps() > 1 { // A request may cover one step.
+		first, last := t.start.Add(-selector.OriginalOffset-of.Range), t.end.Add(-selector.OriginalOffset)
+		if err := rejectWildcards(ctx, from.queries, &req, first, last); err != nil {
+			return nil, err
+		}
+		n.request.Suspects = nil
+	}
 	if err := n.compute(ctx, t); err != nil {
 		return nil, err
 	}

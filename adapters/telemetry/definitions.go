@@ -283,7 +283,7 @@ var definitions = map[Metric]definition{
 
 	TargetsLoopback:  {gauge, "Loopback targets that nodes on several hosts have, and none scrapes.", nil, nil},
 	RulesShortRanges: {gauge, "Ranges in rules that have too few samples of a series, or cannot be checked.", nil, nil},
-	RulesOutdated:    {gauge, "Matchers of rules and routing that spell le or quantile unlike the series.", nil, nil},
+	RulesOutdated:    {gauge, "Matchers of rules and routing that miss series by their spelling.", nil, nil},
 	DiskFailed: {
 		gauge, "1 if the disk of a live node has stalled or is much slower than the others, otherwise 0.",
 		[]string{"node"},

@@ -88,13 +88,13 @@ func RulesFailing(groups []rule.GroupStatus) string {
 	return "rules fail, so they record nothing and their alerts do not change: " + first(failing)
 }
 
-// MatchersOutdated names the first of the matchers on le and quantile that were written for Prometheus 2.
+// MatchersOutdated names the first of the matchers that miss series by their spelling.
 func MatchersOutdated(matchers []string) string {
 	if len(matchers) == 0 {
 		return ""
 	}
 	return "matchers select the wrong series, so alerts may be misrouted or never fire: " + first(matchers) +
-		"; raftmetrics rules check lists all those of rules"
+		"; the console and /api/v1/rules show a warning at each such rule"
 }
 
 // TargetsDown checks the targets that this node scrapes.

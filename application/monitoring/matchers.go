@@ -1,7 +1,9 @@
 package monitoring
 
 import (
+	"cmp"
 	"context"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,17 +22,30 @@ type MatcherChecker interface {
 	OutdatedMatchers(ctx context.Context, expression string, at time.Time) ([]string, error)
 }
 
-// MatcherWatch finds the rules, routes and inhibition rules that were written for the bounds of Prometheus 2. They stop
-// matching without an error.
-type MatcherWatch struct {
-	Registry *rules.Registry
-	Router   outbound.AlertRouter
-	Checker  MatcherChecker
-	Clock    outbound.Clock
-	Timer    outbound.Timer
-	Observer outbound.TaskObserver
+// ConditionChecker compares the conditions of aggregate() with the stored series.
+type ConditionChecker interface {
+	// MistakenConditions describes the conditions whose value is meant as a pattern, as of a time.
+	MistakenConditions(ctx context.Context, expression string, at time.Time) ([]string, error)
+}
 
-	found atomic.Pointer[[]string]
+// MatcherWatch finds the rules, routes and inhibition rules that miss series without an error: because they were
+// written for the bounds of Prometheus 2, or have a value such as 5xx in place of a pattern.
+type MatcherWatch struct {
+	Registry   *rules.Registry
+	Router     outbound.AlertRouter
+	Checker    MatcherChecker
+	Conditions ConditionChecker
+	Clock      outbound.Clock
+	Timer      outbound.Timer
+	Observer   outbound.TaskObserver
+
+	found atomic.Pointer[matcherReport]
+}
+
+// matcherReport is the result of one check.
+type matcherReport struct {
+	problems []string          // each names its rule or route
+	warnings map[string]string // of rules, by expression
 }
 
 // Run checks this node's rules regularly and when they change, until ctx ends.
@@ -44,7 +59,7 @@ func (w *MatcherWatch) Run(ctx context.Context) error {
 		case <-w.Timer.After(matchersInterval):
 		}
 		if err := w.check(ctx); err != nil && ctx.Err() == nil {
-			w.Observer.TaskFailed("check matchers on le and quantile", err)
+			w.Observer.TaskFailed("check the matchers of rules and routes", err)
 		}
 	}
 }
@@ -52,16 +67,19 @@ func (w *MatcherWatch) Run(ctx context.Context) error {
 func (w *MatcherWatch) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, matchersInterval)
 	defer cancel()
-	var found []string
+	found := matcherReport{warnings: map[string]string{}}
 	groups, _ := w.Registry.Groups()
 	for _, g := range groups {
 		for _, r := range g.Rules {
-			advice, err := w.Checker.OutdatedMatchers(ctx, r.Expression, w.Clock.Now().Add(-g.QueryOffset))
+			advice, err := w.adviceFor(ctx, r.Expression, w.Clock.Now().Add(-g.QueryOffset))
 			if err != nil {
 				return err
 			}
 			for _, text := range advice {
-				found = append(found, nameOf(&g, &r)+": "+text)
+				found.problems = append(found.problems, nameOf(&g, &r)+": "+text)
+			}
+			if len(advice) > 0 {
+				found.warnings[r.Expression] = strings.Join(advice, "; ")
 			}
 		}
 	}
@@ -71,11 +89,20 @@ func (w *MatcherWatch) check(ctx context.Context) error {
 			return err
 		}
 		for _, text := range advice {
-			found = append(found, m.Owner+" in ALERTMANAGER_CONFIG: "+text)
+			found.problems = append(found.problems, m.Owner+" in ALERTMANAGER_CONFIG: "+text)
 		}
 	}
 	w.found.Store(&found)
 	return nil
+}
+
+func (w *MatcherWatch) adviceFor(ctx context.Context, expression string, at time.Time) ([]string, error) {
+	outdated, err := w.Checker.OutdatedMatchers(ctx, expression, at)
+	if err != nil {
+		return nil, err
+	}
+	mistaken, err := w.Conditions.MistakenConditions(ctx, expression, at)
+	return append(outdated, mistaken...), err
 }
 
 // nameOf names a rule in a message.
@@ -83,15 +110,10 @@ func nameOf(g *rule.Group, r *rule.Rule) string {
 	return r.Record + r.Alert + " (" + g.Name + " in " + g.File + ")"
 }
 
-func (w *MatcherWatch) last() []string {
-	if found := w.found.Load(); found != nil {
-		return *found
-	}
-	return nil
-}
+func (w *MatcherWatch) last() *matcherReport { return cmp.Or(w.found.Load(), &matcherReport{}) }
 
 // Problem describes the result of the last complete check, or returns "". It does not block.
-func (w *MatcherWatch) Problem() string { return health.MatchersOutdated(w.last()) }
+func (w *MatcherWatch) Problem() string { return health.MatchersOutdated(w.last().problems) }
 
 // Count returns the number of outdated matchers, without blocking.
-func (w *MatcherWatch) Count() float64 { return float64(len(w.last())) }
+func (w *MatcherWatch) Count() float64 { return float64(len(w.last().problems)) }

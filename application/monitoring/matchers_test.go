@@ -35,11 +35,19 @@ func (*matcherWorld) OutdatedMatchers(_ context.Context, expression string, _ ti
 	return strings.Fields(expression), nil
 }
 
+func (*matcherWorld) MistakenConditions(_ context.Context, expression string, _ time.Time) ([]string, error) {
+	if strings.HasSuffix(expression, "5xx") {
+		return []string{"write 5.."}, nil
+	}
+	return nil, nil
+}
+
 func TestOutdatedMatchersAreShownUntilFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		world := &matcherWorld{}
 		w := &monitoring.MatcherWatch{
-			Registry: rules.NewRegistry(), Router: world, Checker: world, Clock: world, Timer: world, Observer: world,
+			Registry: rules.NewRegistry(), Router: world, Checker: world, Conditions: world,
+			Clock: world, Timer: world, Observer: world,
 		}
 		go func() { _ = w.Run(t.Context()) }()
 		f := func(expression string, want float64) {
@@ -53,6 +61,8 @@ func TestOutdatedMatchersAreShownUntilFixed(t *testing.T) {
 			}
 		}
 		f("fails", 0)
+		f("advice-and-5xx", 2)
+		f("advice", 1)
 		f("advice more", 2)
 		f("fails", 2)
 		f("", 0)

@@ -14,10 +14,20 @@ func (s *Service) Latest(ctx context.Context, req inbound.LatestRequest) (metric
 	var newest reads.Newest
 	err := s.run(ctx, func(ctx context.Context) (err error) {
 		newest, err = read(ctx, s, req.Requirement, reads.Latest{Metric: req.Metric, Matchers: req.Matchers})
-		if err == nil && !newest.Found {
-			return s.explainNoLatest(ctx, &req)
+		if err != nil {
+			return err
 		}
-		return err
+		check := suspectCheck{
+			suspects: req.Suspects, metric: req.Metric, times: metric.AllTime, need: req.Requirement,
+			hasSelected: newest.Found,
+		}
+		if newest.Found { // Older samples cannot change the result.
+			check.times = metric.Between(newest.Sample.Timestamp(), metric.TimestampMax)
+		}
+		if err := s.rejectWildcards(ctx, check); err != nil || newest.Found {
+			return err
+		}
+		return s.explainNoLatest(ctx, &req)
 	})
 	if err != nil {
 		return metric.Sample{}, err

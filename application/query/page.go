@@ -25,6 +25,13 @@ func (s *Service) SamplesPage(
 ) (page inbound.Page, release func(), err error) {
 	s = s.forRequest(req.AllowPartial)
 	defer func() { page.OmittedDays = s.omissions.Cause() }()
+	if len(req.Suspects) > 0 {
+		if err := s.run(ctx, func(ctx context.Context) error {
+			return s.rejectWildcardsIn(ctx, req.Selector, req.Suspects, req.Requirement)
+		}); err != nil {
+			return page, nil, err
+		}
+	}
 	order := rawdata.ByMicrosecond
 	from, to := req.Selector.Range.From(), req.Selector.Range.To()
 	if req.AsStored {

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/wildcard"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 )
 
@@ -14,6 +15,7 @@ import (
 type LatestRequest struct {
 	Metric      metric.Metric
 	Matchers    metric.Matchers
+	Suspects    []wildcard.Suspect // see Queries
 	Requirement consistency.Requirement
 }
 
@@ -27,6 +29,7 @@ type AggregateRequest struct {
 // SamplesRequest is a query for raw samples.
 type SamplesRequest struct {
 	Query       rawdata.Query
+	Suspects    []wildcard.Suspect // of the first selector, see Queries
 	Requirement consistency.Requirement
 }
 
@@ -43,7 +46,8 @@ type PageRequest struct {
 	// AsStored asks for all stored values instead, of whole milliseconds, to which the range is widened. Limit is then
 	// approximate, and Skip is ignored. The Page has its series in any order.
 	AsStored     bool
-	AllowPartial bool // see Queries
+	Suspects     []wildcard.Suspect // see Queries
+	AllowPartial bool               // see Queries
 }
 
 // Page holds the finite raw samples of a time span, with their event IDs. It is complete except at the span's first and
@@ -102,6 +106,7 @@ type PushdownRequest struct {
 // ListRequest is a query for series, metrics, tag keys or tag values.
 type ListRequest struct {
 	Listing     metric.Listing
+	Suspects    []wildcard.Suspect // see Queries
 	Requirement consistency.Requirement
 	// Memory, unless nil, accounts for the items. See Queries.Reserve.
 	Memory       aggregate.MemoryBudget
@@ -129,6 +134,9 @@ func (l Listed) Ranked() []metric.Ranked {
 // A result is complete, unless its request has AllowPartial, which is for work on local days that must go on without
 // the archive's store. Such a read omits the archived days that it cannot read, and does not wait for a store that
 // stalls. OmittedDays in its result then says why. It is also set beside an error, which the omission may have caused.
+//
+// A request fails with Invalid (unknown_tag_value) if one of its Suspects is meant as a pattern, unless it evaluates a
+// stored rule.
 type Queries interface {
 	// Latest returns the selected finite sample with the newest timestamp. If several have it, the last one in the log
 	// wins within a series, and the greater series key wins across series. It returns NotFound (metric_not_found) if no

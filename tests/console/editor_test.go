@@ -47,6 +47,13 @@ func TestExploreFromEmpty(t *testing.T) {
 	load(t, p, "second,host=a value=2") // which the cached names lack
 	u.await("(location.hash = '#/explore?metric=second&by=hots') !== ''")
 	u.see("No series of second has the tag hots. The nearest is host.")
+
+	u.expected = append(u.expected, "status of 400")
+	for _, query := range []string{"agg=count&filter=host%3Da,b", "agg=series_sum&filter=host!~a,b"} {
+		u.visit("#/explore?metric=second&" + query)
+		u.see("a,b matches no series", "~a|b")
+		u.visit("#/dashboards")
+	}
 }
 
 // TestPromQLInExplore uses the editor and the views of instant values.

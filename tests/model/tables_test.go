@@ -179,6 +179,7 @@ var readers = []row{
 	{name: "read-sql-aggregate", weight: 1, do: aggregating(oracle.AggregateTable)},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
 	{name: "read-shares", weight: 2, do: (*world).readShares},
+	{name: "read-wildcard", weight: 1, do: (*world).readWildcard},
 	{name: "read-shifted", weight: 2, do: (*world).readShifted},
 	{name: "read-cli", weight: 0.5, do: aggregating(queryCommand)},
 	{name: "read-samples", weight: 5, do: (*world).readSamples},

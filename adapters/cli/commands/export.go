@@ -99,6 +99,9 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := s.rejectWildcards(ctx, query.Get("from")); err != nil {
+		return err
+	}
 	progress := s.stderr
 	if cli.IsTerminal(s.stdout) {
 		progress = io.Discard // the samples are on the screen
@@ -116,7 +119,7 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	for _, name := range names {
 		p.Step("export %s", name)
 		query.Set("metric", name)
-		if err := s.copySamples(ctx, query, p, samples, omitted); err != nil {
+		if err := s.copySamples(ctx, withLiteralTags(query), p, samples, omitted); err != nil {
 			return err
 		}
 	}

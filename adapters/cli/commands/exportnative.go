@@ -34,7 +34,7 @@ func (s *session) exportNative(
 		if i >= len(names) && len(s.args) > 0 {
 			selection.Set("tag."+metric.AboutTag, s.args[0])
 		}
-		if err := s.copyRecords(ctx, selection, p, out); err != nil {
+		if err := s.copyRecords(ctx, withLiteralTags(selection), p, out); err != nil {
 			return fmt.Errorf("export %s: %w", name, err)
 		}
 	}

@@ -204,7 +204,7 @@ func queryOf(selection guess.Selection) url.Values {
 	for _, tag := range selection.Tags {
 		query.Add("tag."+tag.Key, tag.Value)
 	}
-	return query
+	return withLiteralTags(query)
 }
 
 // Count implements outbound.ImportTarget.

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
+	"github.com/raftmetrics/raftmetrics/domain/query/wildcard"
 )
 
 // TagPrefix starts the parameters that select series by tag values. An endpoint that accepts it also accepts notPrefix
@@ -221,6 +222,9 @@ func ParseMetric(text string) (metric.Metric, error) {
 
 // Matchers returns the matchers given by the tag parameters.
 func (p Params) Matchers() (metric.Matchers, error) { return metric.NewSelection(p.tags) }
+
+// Suspects returns the values of the tag parameters that may be meant as patterns. Matchers must have succeeded.
+func (p Params) Suspects() []wildcard.Suspect { return wildcard.Find(p.tags, nil) }
 
 // Requirement returns the requested consistency. A freshness implies level none.
 func (p Params) Requirement() (consistency.Requirement, error) {

@@ -46,6 +46,7 @@ func latestRequest(p params.Params, encodedName string) (req inbound.LatestReque
 	if req.Matchers, err = p.Matchers(); err != nil {
 		return req, err
 	}
+	req.Suspects = p.Suspects()
 	req.Requirement, err = p.Requirement()
 	return req, err
 }

@@ -42,6 +42,7 @@ func pageRequest(p params.Params, all inbound.SamplesRequest, asStored bool) (*i
 		Selector: all.Query.Selectors()[0], Limit: limit, Requirement: all.Requirement, AsStored: asStored,
 	}
 	if cursor == "" { // scripts may send an empty cursor for the first page
+		req.Suspects = all.Suspects
 		return req, nil
 	}
 	// The cursor replaces from, which may be relative to now.

@@ -129,6 +129,7 @@ func samplesRequest(p params.Params) (req inbound.SamplesRequest, err error) {
 	if req.Query, err = rawdata.NewQuery(selector); err != nil {
 		return req, err
 	}
+	req.Suspects = p.Suspects()
 	req.Requirement, err = p.Requirement()
 	return req, err
 }

@@ -36,6 +36,7 @@ func (a *API) getSeries(x *response.Exchange, r *http.Request, _ map[string]stri
 	if req.Listing, err = listing(p, list); err != nil {
 		return err
 	}
+	req.Suspects = p.Suspects()
 	if req.Requirement, err = p.Requirement(); err != nil {
 		return err
 	}

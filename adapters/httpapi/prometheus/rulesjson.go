@@ -36,6 +36,7 @@ type (
 		Labels         map[string]string `json:"labels"`
 		Health         string            `json:"health"`
 		LastError      string            `json:"lastError,omitempty"`
+		Warning        string            `json:"warning,omitempty"` // not in Prometheus
 		EvaluationTime float64           `json:"evaluationTime"`
 		LastEvaluation time.Time         `json:"lastEvaluation"`
 		Type           string            `json:"type"`
@@ -81,7 +82,7 @@ func (a *API) groupJSONOf(g *rule.GroupStatus, withAlerts bool) groupJSON {
 func (a *API) ruleJSONOf(s *rule.Status, withAlerts bool) any {
 	shown := recordingJSON{
 		Name: s.Record, Query: a.promql.Plain(s.Expression), Labels: notNull(s.Labels), Health: "ok",
-		LastError:      s.Error,
+		LastError: s.Error, Warning: s.Warning,
 		EvaluationTime: s.Took.Seconds(), LastEvaluation: s.LastEvaluation, Type: "recording",
 	}
 	state := string(s.State)

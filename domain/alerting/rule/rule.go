@@ -95,6 +95,7 @@ type Status struct {
 	Rule
 	State          State // Inactive for a recording rule
 	Error          string
+	Warning        string // why the rule misses series; added by the node that serves the status
 	LastEvaluation time.Time
 	Took           time.Duration
 	Alerts         []Alert

@@ -129,5 +129,6 @@ function aboutRule(rule, feed) {
     el("code", {}, rule.query),
     el("span", { class: "soft" }, notes.filter(Boolean).flatMap((note, i) => (i === 0 ? [note] : [" · ", note]))),
     rule.lastError && el("p", { class: "problem" }, rule.lastError),
+    rule.warning && el("p", { class: "problem" }, rule.warning),
   ];
 }

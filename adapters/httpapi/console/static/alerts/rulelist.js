@@ -174,5 +174,6 @@ function row(rule) {
     el("span", { class: `state ${kind}` }, text),
     rule.outdated && el("div", { class: "alarm" }, "Outdated: this form of the rule can miss an alert.",
       el("button", { type: "button", class: "quiet needs-admin", name: "update", value: rule.address }, "Update")),
+    rule.warning && el("p", { class: "problem" }, rule.warning),
     rule.lastError && el("p", { class: "problem" }, rule.lastError));
 }

@@ -39,6 +39,7 @@ async function openRule(view, { file = "", group = "", rule: name, nth = 0 }, si
   ]);
   const status = data.groups[0]?.rules[Number(nth)];
   if (status?.lastError) view.append(el("p", { class: "problem" }, `Its last evaluation failed: ${status.lastError}`));
+  if (status?.warning) view.append(el("p", { class: "problem" }, status.warning));
   if (stored !== undefined) await ruleEditor(view, { stored }, signal);
   else if (status !== undefined) ruleOnDisk(view, data.groups[0], status, signal);
   else {

@@ -17,6 +17,7 @@ import { iso, range } from "../range.js";
 import { reducerOf } from "../reduce.js";
 import { allLines, endOf, linesMax, partialTimes } from "../request.js";
 import { averagesEvents, promqlOf } from "../translate.js";
+import { rejectWildcards } from "../wildcards.js";
 import { calendar, fillVariables, widthOf, windowOf } from "../windows.js";
 
 /**
@@ -92,7 +93,17 @@ export const promql = {
 };
 
 /** @type {import("./source.js").Source<Response>} */
-export const acrossSeries = { ...promql, caveats: formCaveats, isOrdered: () => true };
+export const acrossSeries = {
+  ...promql,
+
+  async fetch(requests, query, signal) {
+    const [fetched] = await Promise.all([promql.fetch(requests, query, signal), rejectWildcards(query, signal)]);
+    return fetched;
+  },
+
+  caveats: formCaveats,
+  isOrdered: () => true,
+};
 
 /**
  * expressionOf returns the PromQL of a query, or the form's equivalent.
