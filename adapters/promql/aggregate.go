@@ -175,29 +175,60 @@ type aggregateCall struct {
 	width, offset millis
 	matrix        promql.Matrix
 	index         map[string]int // by labels
+	cost          int64          // of the windows so far, in the unit of requestCost
 }
 
+const (
+	// strideMax bounds the step, in ranges, up to which one request also reads the windows between the steps.
+	strideMax = 6
+	// requestCost is the cost of the cheapest request, and cellCost that of a group's window, in samples read.
+	requestCost, cellCost = 2000, 20
+)
+
 // compute reads the windows of all steps. If the step divides the range, every few steps have adjacent windows, which
-// one request returns. Otherwise each step needs its own.
+// one request returns. Otherwise each step needs its own, unless the step is a small multiple of the range.
 func (n *aggregateCall) compute(ctx context.Context, t target) error {
-	steps, step := t.steps(), t.step.Milliseconds()
+	first, steps, step := t.start.UnixMilli(), t.steps(), t.step.Milliseconds()
 	requests := steps
-	if step > 0 && n.width%step == 0 {
+	switch {
+	case steps == 1:
+	case n.width%step == 0:
 		requests = min(steps, n.width/step)
+	case step%n.width == 0 && step/n.width <= strideMax:
+		return n.computeSpaced(ctx, first, steps, step/n.width)
 	}
 	for i := range requests {
-		if err := n.read(ctx, t.start.UnixMilli()+i*step, (steps-i+requests-1)/requests); err != nil {
+		if err := n.read(ctx, first+i*step, (steps-i+requests-1)/requests, 1); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// read adds the values of count adjacent windows, of which the first belongs to the step at first. Even one is read as
+// computeSpaced reads the steps that have every stride-th window. One request for all of them also computes the windows
+// in between, which pays only if those cost less than a request for each step. The last step shows what a window costs.
+func (n *aggregateCall) computeSpaced(ctx context.Context, first millis, steps, stride int64) error {
+	step, earlier := stride*n.width, steps-1
+	if err := n.read(ctx, first+earlier*step, 1, 1); err != nil {
+		return err
+	}
+	if (stride-1)*n.cost <= requestCost {
+		return n.read(ctx, first, earlier, stride)
+	}
+	for i := range earlier {
+		if err := n.read(ctx, first+i*step, 1, 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read adds the values of count windows, which are every stride-th from that of the step at first. Even one is read as
 // a window, since a rate without windows is another number.
-func (n *aggregateCall) read(ctx context.Context, first millis, count int64) error {
+func (n *aggregateCall) read(ctx context.Context, first millis, count, stride int64) error {
+	step := stride * n.width
 	begin := first - n.offset - n.width + 1
-	span := calendar.Between(micros(begin, 0), micros(begin+count*n.width, 0)-1)
+	span := calendar.Between(micros(begin, 0), micros(begin+(count-1)*step+n.width, 0)-1)
 	window, err := calendar.WindowOf(n.width * microsPerMilli)
 	if err == nil {
 		window, err = window.WithOffset(calendar.WindowOffset{Micros: int64(span.From() - window.Start(span.From()))})
@@ -214,32 +245,44 @@ func (n *aggregateCall) read(ctx context.Context, first millis, count int64) err
 	switch {
 	case codeOf(err) == "metric_not_found":
 		return nil
-	case count > 1 && (errors.Is(err, aggregate.ErrTooManyWindows) || errors.Is(err, aggregate.ErrTooManyCells)):
-		if err := n.read(ctx, first, count/2); err != nil {
+	case count > 1 && mayNeedFewerWindows(err, stride):
+		if err := n.read(ctx, first, count/2, stride); err != nil {
 			return err
 		}
-		return n.read(ctx, first+count/2*n.width, count-count/2)
+		return n.read(ctx, first+count/2*step, count-count/2, stride)
 	case err != nil:
 		return err
 	}
 	defer result.Release()
 	n.request.UnknownTags = aggregate.IgnoreUnknownTags // once is enough
 	n.from.samplesRead += result.SamplesRead
+	n.cost += result.SamplesRead + cellCost*int64(result.CellCount)
 	for _, warning := range result.Warnings {
 		n.from.warnings.Add(errors.New(warning))
 	}
-	if err := n.from.take(float64(result.CellCount) * pointBytes); err != nil {
+	points := min(int64(result.CellCount), int64(result.GroupCount)*count)
+	if err := n.from.take(float64(points) * pointBytes); err != nil {
 		return err
 	}
 	for r := result.Read(); r.NextGroup(); {
 		series := n.seriesOf(r.Tags)
 		for r.NextWindow() {
-			if v := r.Values[0]; !v.Null {
-				series.Floats = append(series.Floats, promql.FPoint{T: r.End.UnixMilli() - 1 + n.offset, F: v.Number})
+			at := r.End.UnixMilli() - 1 + n.offset
+			if v := r.Values[0]; !v.Null && (stride == 1 || (at-first)%step == 0) {
+				series.Floats = append(series.Floats, promql.FPoint{T: at, F: v.Number})
 			}
 		}
 	}
 	return nil
+}
+
+// mayNeedFewerWindows reports whether a request that has failed with err, which may be nil, should be divided. The
+// windows between the steps must not fail a query, whether by their memory or by their values.
+func mayNeedFewerWindows(err error, stride int64) bool {
+	if kind := fault.KindOf(err); stride > 1 && (kind == fault.Unprocessable || kind == fault.Exhausted) {
+		return true
+	}
+	return errors.Is(err, aggregate.ErrTooManyWindows) || errors.Is(err, aggregate.ErrTooManyCells)
 }
 
 func (n *aggregateCall) seriesOf(tags []metric.Tag) *promql.Series {
