@@ -172,6 +172,28 @@ func TestLongerRetentionAppliesBeforeAnythingExpires(t *testing.T) {
 	})
 }
 
+func TestLongerRulesApplyBesideShorterOnes(t *testing.T) {
+	f := func(before, option, wantPolicy, wantCommand string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(t, before, 0)
+			n.restartWith(before, before, "")
+			for range 2 {
+				n.restartWith(option, wantPolicy, "retention set "+wantCommand)
+			}
+		})
+	}
+	f("30d", "30d,billing_*=1y,debug_*=7d", "30d,billing_*=365d", "30d 'billing_*=365d' 'debug_*=7d'")
+	f("30d", "30d,debug_*=7d,billing_*=1y", "30d,billing_*=365d", "30d 'debug_*=7d' 'billing_*=365d'")
+	f("30d,debug_*=7d", "30d,tmp_*=1d", "30d", "30d 'tmp_*=1d'")
+	f("30d,audit_*=60d", "30d,billing_*=1y", "30d,audit_*=60d,billing_*=365d", "30d 'billing_*=365d'")
+	// The first matching rule applies.
+	f("30d,b*=60d", "30d,billing_*=1y,b*=60d,tmp_*=1d", "30d,billing_*=365d,b*=60d",
+		"30d 'billing_*=365d' 'b*=60d' 'tmp_*=1d'")
+	f("30d,audit_*=730d", "30d,*_total=1y,audit_*=2y", "30d,audit_*=730d,*_total=365d",
+		"30d '*_total=365d' 'audit_*=730d'")
+}
+
 func TestShorterRetentionNeedsACommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "30d", 0)

@@ -51,7 +51,7 @@ func (r Retention) Original(founding, state *cluster.State) string {
 }
 
 // Extend implements Option. It applies the default period and the rules separately, each unless it could expire more.
-// Of such rules it still applies the longer periods.
+// Of such rules it still applies each change that keeps more.
 func (r Retention) Extend(ctx context.Context, state *cluster.State, previous string) error {
 	policy := state.Retention()
 	extended := r.wanted(policy, previous)
@@ -59,7 +59,9 @@ func (r Retention) Extend(ctx context.Context, state *cluster.State, previous st
 		extended.Default = policy.Default
 	}
 	if !extended.KeepsAllOf(policy) {
-		extended.Rules = lengthen(policy.Rules, extended.Rules)
+		wanted := extended.Rules
+		extended.Rules = lengthen(policy.Rules, wanted)
+		extended = withLongerRules(withoutShorterRules(extended, wanted), wanted)
 	}
 	if extended.Equal(policy) {
 		return nil
@@ -71,12 +73,53 @@ func (r Retention) Extend(ctx context.Context, state *cluster.State, previous st
 func lengthen(rules, wanted []metric.RetentionRule) []metric.RetentionRule {
 	rules = slices.Clone(rules)
 	for i, rule := range rules {
-		j := slices.IndexFunc(wanted, func(w metric.RetentionRule) bool { return w.Pattern == rule.Pattern })
+		j := indexOfPattern(wanted, rule.Pattern)
 		if j >= 0 && metric.IsLongerRetention(wanted[j].Keep, rule.Keep) {
 			rules[i] = wanted[j]
 		}
 	}
 	return rules
+}
+
+// withoutShorterRules removes each rule that wanted lacks, unless samples could then expire earlier.
+func withoutShorterRules(policy metric.RetentionPolicy, wanted []metric.RetentionRule) metric.RetentionPolicy {
+	for i, rule := range slices.Backward(policy.Rules) {
+		without := policy
+		without.Rules = slices.Delete(slices.Clone(policy.Rules), i, i+1)
+		if indexOfPattern(wanted, rule.Pattern) < 0 && without.KeepsAllOf(policy) {
+			policy = without
+		}
+	}
+	return policy
+}
+
+// withLongerRules adds each new rule of wanted, unless samples could then expire earlier. The first matching rule
+// applies, so a new rule goes before the rules that follow it in wanted, or else to the next place that is safe.
+func withLongerRules(policy metric.RetentionPolicy, wanted []metric.RetentionRule) metric.RetentionPolicy {
+	for i, rule := range wanted {
+		if policy.HasRuleFor(rule.Pattern) || len(policy.Rules) >= metric.RetentionRulesMax {
+			continue
+		}
+		first := slices.IndexFunc(policy.Rules, func(other metric.RetentionRule) bool {
+			return indexOfPattern(wanted, other.Pattern) > i
+		})
+		if first < 0 {
+			first = len(policy.Rules)
+		}
+		for place := first; place <= len(policy.Rules); place++ {
+			with := policy
+			with.Rules = slices.Insert(slices.Clone(policy.Rules), place, rule)
+			if with.KeepsAllOf(policy) {
+				policy = with
+				break
+			}
+		}
+	}
+	return policy
+}
+
+func indexOfPattern(rules []metric.RetentionRule, pattern string) int {
+	return slices.IndexFunc(rules, func(rule metric.RetentionRule) bool { return rule.Pattern == pattern })
 }
 
 // Command implements Option.
