@@ -19,13 +19,19 @@ const AheadDefault = 43830 * time.Hour
 // Ahead rejects samples that are further ahead of the cluster's time than most, with Unprocessable
 // (timestamp_in_future); 0 means that there is no limit. Such a sample would stay the newest of its series, and no
 // retention would ever reach it. Only the gateway of a write checks it: what is in a log is applied whenever it is
-// replayed. A node that knows no time yet rejects nothing. While witness reports that the clocks may not be set yet, as
-// on a machine that starts without a battery for its clock, the error is Unavailable (clock_unset), so that agents try
-// again. AheadDefault does not apply while the cluster's clock was never set, since all samples would exceed it.
-func Ahead(most time.Duration, witness outbound.ClockWitness) Check {
+// replayed. While witness reports that the clocks may not be set yet, as on a machine that starts without a battery for
+// its clock, the error is Unavailable (clock_unset), so that agents try again. AheadDefault does not apply while the
+// cluster's clock was never set, since all samples would exceed it. Until the node knows the cluster's time, see
+// aheadOfOwnClock.
+func Ahead(most time.Duration, witness outbound.ClockWitness, own outbound.Clock) Check {
 	return func(times outbound.Times) Rule {
 		now, known := times.Latest()
-		if !known || most == 0 || (most == AheadDefault && retention.NeverSet(now)) {
+		switch {
+		case most == 0:
+			return Rule{}
+		case !known:
+			return aheadOfOwnClock(most, metric.Timestamp(own.Now().UnixMicro()))
+		case most == AheadDefault && retention.NeverSet(now):
 			return Rule{}
 		}
 		last := now + metric.Timestamp(most.Microseconds())
@@ -49,5 +55,26 @@ func Ahead(most time.Duration, witness outbound.ClockWitness) Check {
 						" and may not be set yet; try again, and check both clocks").WithRetryAfter(unsetRetry)
 			},
 		}
+	}
+}
+
+// aheadOfOwnClock is the rule of a node that has not received the cluster's time. Its own clock may be wrong, so the
+// error is Unavailable (time_unknown), and the cluster's time decides on the retry. If its clock was never set, the
+// node rejects nothing.
+func aheadOfOwnClock(most time.Duration, now metric.Timestamp) Rule {
+	if retention.NeverSet(now) {
+		return Rule{}
+	}
+	last := now + metric.Timestamp(most.Microseconds())
+	return Rule{
+		PassFrom: metric.TimestampMin, PassUntil: last + 1,
+		Rejects: func(at metric.Timestamp, _ metric.Series) bool { return at > last && at != unknownArrival },
+		Why: func(r Rejected) error {
+			return fault.Newf(fault.Unavailable, "time_unknown",
+				"%d of %d samples are more than %v ahead of this node's clock, which shows %s, and the node has not "+
+					"received the cluster time since its start; try again, and check both clocks",
+				len(r.Indexes), len(r.Observations), most, now).
+				WithDetail("samples", r.show()).WithRetryAfter(time.Second)
+		},
 	}
 }

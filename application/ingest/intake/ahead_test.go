@@ -22,7 +22,7 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n := &node{}
-		recorder := n.filter(next, intake.Ahead(24*time.Hour, n))
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, n, clockAt{}))
 		now := n.Times().Cluster
 		ahead := func(d time.Duration) metric.Observation {
 			return observation(t, "cpu", new(now+metric.Timestamp(d.Microseconds())))
@@ -54,9 +54,45 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 			t.Errorf("with clocks that may not be set: %v", err)
 		}
 		takes(ahead(0))
-		n.unknown = true
-		takes(batch...) // nobody knows the time
 	})
+}
+
+// clockAt is the wall clock of a node.
+type clockAt struct {
+	outbound.Clock
+	now time.Time
+}
+
+func (c clockAt) Now() time.Time { return c.now }
+
+func TestStartingNodeDefersSamplesFarAhead(t *testing.T) {
+	in := func(year int) time.Time { return time.Date(year, 2, 7, 0, 0, 0, 0, time.UTC) }
+	dated := func(year int) *metric.Timestamp { return new(metric.Timestamp(in(year).UnixMicro())) }
+	f := func(most time.Duration, clockYear int, at *metric.Timestamp, wantStored bool) {
+		t.Helper()
+		next := inboundmock.NewMockRecorder(gomock.NewController(t))
+		if wantStored {
+			next.EXPECT().Record(gomock.Any(), gomock.Any())
+		}
+		n := &node{unknown: true}
+		recorder := n.filter(next, intake.Ahead(most, n, clockAt{now: in(clockYear)}))
+		_, err := recorder.Record(t.Context(), inbound.RecordRequest{
+			Observations: []metric.Observation{observation(t, "cpu", at)}, Rejections: &inbound.Rejections{},
+		})
+		isDeferred := fault.KindOf(err) == fault.Unavailable && fault.From(err).Code() == "time_unknown"
+		if (wantStored && err != nil) || (!wantStored && !isDeferred) {
+			t.Errorf("%v in %d, a sample at %v: %v, want stored=%v", most, clockYear, at, err, wantStored)
+		}
+	}
+	f(intake.AheadDefault, 2027, dated(2027), true)
+	f(intake.AheadDefault, 2027, dated(2031), true)
+	f(intake.AheadDefault, 2027, nil, true)
+	f(intake.AheadDefault, 1970, dated(2027), true)
+	f(24*time.Hour, 1970, dated(2027), true)
+	f(0, 2027, dated(2099), true)
+	f(intake.AheadDefault, 2027, dated(2099), false)
+	f(intake.AheadDefault, 2027, new(metric.TimestampMax), false)
+	f(24*time.Hour, 2027, dated(2028), false)
 }
 
 func TestDefaultLimitNeedsAClockThatWasSet(t *testing.T) {
@@ -65,7 +101,7 @@ func TestDefaultLimitNeedsAClockThatWasSet(t *testing.T) {
 		in := func(year int) metric.Timestamp {
 			return metric.Timestamp(time.Date(year, 2, 7, 0, 0, 0, 0, time.UTC).UnixMicro())
 		}
-		rule := intake.Ahead(most, &node{})(outbound.Times{Cluster: in(clockYear)})
+		rule := intake.Ahead(most, &node{}, clockAt{})(outbound.Times{Cluster: in(clockYear)})
 		if got := rule.Rejects != nil && rule.Rejects(in(sampleYear), metric.Series{}); got != want {
 			t.Errorf("%v in %d: a sample of %d is rejected=%v, want %v", most, clockYear, sampleYear, got, want)
 		}
@@ -82,7 +118,7 @@ func TestOthersAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := inboundmock.NewMockRecorder(gomock.NewController(t))
 		n := &node{policy: parse(t, "2d")}
-		recorder := n.filter(next, intake.Ahead(24*time.Hour, n), intake.Expired(n))
+		recorder := n.filter(next, intake.Ahead(24*time.Hour, n, clockAt{}), intake.Expired(n))
 		now := n.Times().Cluster
 		at := func(hours int) metric.Observation {
 			return observation(t, "cpu", new(now+metric.Timestamp(hours)*3600e6))

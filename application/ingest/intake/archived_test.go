@@ -57,7 +57,7 @@ func TestUntimedSamplesPassWhileTheTimeIsUnknown(t *testing.T) {
 	t.Parallel()
 	next := inboundmock.NewMockRecorder(gomock.NewController(t))
 	n := &node{unknown: true}
-	recorder := n.filter(next, intake.Ahead(time.Hour, n), intake.Archived(closedBefore(10)))
+	recorder := n.filter(next, intake.Ahead(time.Hour, n, clockAt{}), intake.Archived(closedBefore(10)))
 	req := inbound.RecordRequest{Observations: []metric.Observation{observation(t, "cpu", nil)}}
 	next.EXPECT().Record(gomock.Any(), req).Return(inbound.RecordReply{Stored: 1}, nil)
 	if reply, err := recorder.Record(t.Context(), req); err != nil || reply.Stored != 1 {
