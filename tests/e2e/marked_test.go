@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 )
@@ -35,6 +36,22 @@ func TestMarkedSamplesAreNotOverlooked(t *testing.T) {
 	f(1, "query h --agg sum --by __temporality__ --window 1d", "histogram_quantile")
 	f(0, "query h --agg count --to 2000 -o csv", "count\n0")
 	f(0, "query d --agg count --where >5 -o csv", "count\n0")
+	query := func(status int, statement, want string) {
+		t.Helper()
+		got := do(t, s.client, status, http.MethodGet, "/sql?q="+url.QueryEscape(statement), "")
+		if !strings.Contains(got.Body, want) {
+			t.Errorf("%s: %s, want %s", statement, got.Body, want)
+		}
+	}
+	for _, statement := range []string{
+		"SELECT count(*) FROM h", "SELECT median(value) FROM h", "FROM h LIMIT 1", "FROM h ORDER BY time DESC LIMIT 1",
+	} {
+		query(http.StatusUnprocessableEntity, statement, "histogram_quantile")
+	}
+	query(http.StatusOK, "DESCRIBE h", "value")
+	query(http.StatusOK, "SELECT count(*) AS n FROM h WHERE time < '2000-01-01'", "n\n0")
+	query(http.StatusOK, "SELECT count(*) AS n FROM d WHERE value > 5", "n\n0")
+	query(http.StatusOK, "SELECT count(*) AS n FROM (FROM inf LIMIT 1)", "n\n0")
 	f(1, "export d --strict", "lacks the delta intervals of d,")
 	f(1, "export inf --strict -o csv", "non-finite values of inf")
 	page := do(t, s.client, http.StatusOK, http.MethodGet, "/samples?metric=d&limit=1", "")

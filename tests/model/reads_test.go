@@ -121,6 +121,33 @@ func (w *world) readPostgres() error {
 	})(w)
 }
 
+// readHistogramTable expects SQL to reject a range with native histograms, whether it reads partials, all samples or
+// the newest ones.
+func (w *world) readHistogramTable() error {
+	q := w.query([]oracle.Kind{latency})
+	if len(w.samples[q.Kind]) == 0 {
+		return errSkip
+	}
+	form := pick(w, "SELECT DISTINCT host FROM %s", "FROM %s", "FROM %s ORDER BY time DESC LIMIT 1")
+	table := fmt.Sprintf("%s WHERE time >= '%s' AND time < '%s'", q.Kind, stamp(q.From), stamp(q.Until))
+	if q.Host != "" { // With a condition that the nodes cannot apply, the histograms of other hosts count too.
+		table += " AND host = '" + q.Host + "'"
+	}
+	statement := fmt.Sprintf(form, table)
+	w.notef("by %s", form)
+	histograms := len(selected(w.samples, q))
+	return w.read(archived, func(ctx context.Context, c *node.Client) error {
+		text, err := send(ctx, c, http.MethodPost, "/sql?format=csv", statement, "Content-Type", "text/plain")
+		switch {
+		case histograms > 0 && mentions(err, "native_histograms"):
+			return nil
+		case err == nil && (histograms > 0 || strings.Count(text, "\n") > 1):
+			return fmt.Errorf("%s returns %q for %d histograms", statement, text, histograms)
+		}
+		return err
+	})
+}
+
 func queryCommand(ctx context.Context, c *node.Client, q oracle.Query) (oracle.Result, error) {
 	return oracle.CLI(nodetest.Binary())(ctx, c, q)
 }

@@ -177,6 +177,7 @@ var readers = []row{
 	{name: "read-sql", weight: 1.5, do: aggregating(oracle.SQL)},
 	{name: "read-sql-scan", weight: 1, do: aggregating(oracle.SQLScan)},
 	{name: "read-sql-aggregate", weight: 1, do: aggregating(oracle.AggregateTable)},
+	{name: "read-sql-histograms", weight: 0.5, do: (*world).readHistogramTable},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
 	{name: "read-shares", weight: 2, do: (*world).readShares},
 	{name: "read-wildcard", weight: 1, do: (*world).readWildcard},

@@ -60,7 +60,11 @@ func (c *session) sendPartials(
 
 // decline returns the limit that an aggregation exceeds, or its error if that must end the statement.
 func decline(err error) (limit string, _ error) {
-	switch e := fault.From(err); e.Kind() {
+	e := fault.From(err)
+	if e.Code() == "native_histograms" { // a scan would find no number either
+		return "", err
+	}
+	switch e.Kind() {
 	case fault.NotFound: // the metric was deleted since its columns were read
 		return "", nil
 	case fault.Unprocessable, fault.Exhausted, fault.Invalid: // a scan needs less memory, and has no such limits

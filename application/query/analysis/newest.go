@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -69,7 +70,10 @@ func (t *tables) Newest(ctx context.Context, req outbound.NewestRequest) (found 
 		}
 		to, step = from-1, min(step*stepGrowth, metric.TimestampMax)
 	}
-	return found, nil
+	if len(found.Periods) == 0 && len(s.pending) > 0 { // No scan follows, which would find histograms.
+		err = t.rejectHistograms(ctx, rawdata.Selector{Metric: req.Metric, Matchers: req.Matchers, Range: req.Range})
+	}
+	return found, err
 }
 
 func (s *newestSearch) isExcessive(e groupExtent) bool { return e.samples/(2*stepGrowth) > s.Samples }

@@ -113,12 +113,16 @@ func (t *tables) listFor(
 
 // Count implements outbound.TableSource.
 func (t *tables) Count(ctx context.Context, selector rawdata.Selector) (int64, error) {
-	query, err := selector.Query()
-	if err != nil {
+	return t.count(ctx, selector, aggregate.Request{})
+}
+
+// count counts the finite samples of a selection, with the options that req has.
+func (t *tables) count(ctx context.Context, selector rawdata.Selector, req aggregate.Request) (_ int64, err error) {
+	if req.Query, err = selector.Query(); err != nil {
 		return 0, err
 	}
-	count := aggregate.Request{Query: query, Aggregations: []aggregate.Aggregation{aggregate.Count}}
-	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: count, Requirement: t.need})
+	req.Aggregations = []aggregate.Aggregation{aggregate.Count}
+	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: req, Requirement: t.need})
 	if fault.KindOf(err) == fault.NotFound { // the metric was deleted while the statement ran
 		return 0, nil
 	}
@@ -134,25 +138,39 @@ func (t *tables) Count(ctx context.Context, selector rawdata.Selector) (int64, e
 
 // Scan implements outbound.TableSource.
 func (t *tables) Scan(selector rawdata.Selector) outbound.SampleScan {
-	return scan{tables: t, cursor: t.reader.Scan(inbound.ScanRequest{Selector: selector, Requirement: t.need})}
+	cursor := t.reader.Scan(inbound.ScanRequest{Selector: selector, Requirement: t.need})
+	return &scan{tables: t, selector: selector, cursor: cursor}
 }
 
-// scan counts the samples of a cursor.
+// scan counts the samples of a cursor, and rejects a selection that has only native histograms.
 type scan struct {
-	tables *tables
-	cursor inbound.Cursor
+	tables    *tables
+	selector  rawdata.Selector
+	cursor    inbound.Cursor
+	hasNumber bool // the selection is known to have a finite sample
 }
 
 // Next implements outbound.SampleScan.
-func (s scan) Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error) {
-	return s.cursor.Next(ctx, func(series *rawdata.Series) error {
+func (s *scan) Next(ctx context.Context, use func(*rawdata.Series) error) (more bool, err error) {
+	hasHistogram := false
+	more, err = s.cursor.Next(ctx, func(series *rawdata.Series) error {
 		s.tables.samplesRead += int64(series.Len())
+		s.hasNumber = s.hasNumber || hasNumber(series)
+		if !s.hasNumber && !hasHistogram {
+			hasHistogram = rawdata.CountMarked([]rawdata.Series{*series}).Histograms > 0
+		}
 		return use(series)
 	})
+	if err == nil && hasHistogram && !s.hasNumber {
+		err = s.tables.rejectHistograms(ctx, s.selector)
+		s.hasNumber = err == nil
+	}
+	return more, err
 }
 
 // Aggregate implements outbound.TableSource.
 func (t *tables) Aggregate(ctx context.Context, query aggregate.Request) (aggregate.Result, error) {
+	query.RejectsHistograms = true
 	result, err := t.reader.Aggregate(ctx, inbound.AggregateRequest{Request: query, Requirement: t.need})
 	t.samplesRead += result.SamplesRead
 	return result, err
