@@ -10,6 +10,7 @@ import (
 // lineage holds what only DuckDB's binder knows of a statement: the types that its calls receive, and where the values
 // of its columns come from.
 type lineage struct {
+	plan   *tree.Plan   // nil if nothing depends on it, or if there is none
 	result []origin     // of the statement's columns
 	calls  map[int]bool // by byte offset: whether a call of sum, avg or AT TIME ZONE must be replaced
 	summed map[int]bool // the offsets of doubles that are arguments of sum or avg
@@ -45,9 +46,6 @@ func (r *run) trace() error {
 	if !needed {
 		return nil
 	}
-	if parsed.Contains(r.comparesLocalWithOffset) {
-		r.notices.reject(messageLocalBound)
-	}
 	plan, err := r.tables.plan(r.stmt.SQL(), parsed, affectsTimes)
 	if err != nil {
 		r.reportUntraced(parsed, convertsZone, messageNoPlan)
@@ -58,6 +56,7 @@ func (r *run) trace() error {
 			r.traceGenerator(call)
 		}
 	})
+	r.lineage.plan = plan
 	r.lineage.result = r.lineage.flow.Run(plan)
 	r.lineage.markInsideCasts(parsed)
 	if r.lineage.mixed {

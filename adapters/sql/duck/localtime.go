@@ -25,46 +25,11 @@ const (
 		"wrong way; write local_time(time, 'zone')"
 	warningMixedTimes = "a column is computed from both UTC and local times, and is written without Z; convert all " +
 		"of them with local_time(time, 'zone')"
-	messageLocalBound = "a local time is compared with a time that has an offset or Z, and so would be read as UTC; " +
-		"compare the column time with it, or omit the offset"
 )
 
 func convertsZone(n *tree.Node) bool {
 	return tree.IsAtTimeZone(n) || strings.EqualFold(n.FunctionName(), "local_time") ||
 		tree.SameName(n.ColumnName(), columnLocalStart)
-}
-
-// comparesLocalWithOffset reports whether n compares a local time with a string that has a UTC offset, or Z.
-func (r *run) comparesLocalWithOffset(n *tree.Node) bool {
-	local, offset := false, false
-	for _, operand := range n.Compared() {
-		if operand.Kind() == tree.KindCast {
-			operand = operand.Operand()
-		}
-		conversions := operand.Find(convertsZone) // a second one leads back to an instant
-		local = local || (len(conversions) == 1 && r.leavesUTC(conversions[0]))
-		text := operand.Text()
-		offset = offset || tree.OffsetEnd.MatchString(text) || tree.Zoned.MatchString(text)
-	}
-	return local && offset
-}
-
-// leavesUTC reports whether a conversion gives the local time of another zone than UTC. AT TIME ZONE gives an instant
-// instead if its operand has no zone, as a literal, a date, or in PostgreSQL's dialect a cast to TIMESTAMP.
-func (r *run) leavesUTC(conversion *tree.Node) bool {
-	zone, moment := conversion.Arg(1), conversion.Arg(0)
-	if tree.IsAtTimeZone(conversion) {
-		zone, moment = moment, zone
-		isInstant := func(n *tree.Node) bool {
-			return tree.SameName(n.ColumnName(), tree.ColumnTime) || tree.SameName(n.ColumnName(), "window_end") ||
-				n.FunctionName() == "now"
-		}
-		dropsZone := r.postgres != nil && tree.HasCast(moment, tree.PlainTimestamps...)
-		if !moment.Contains(isInstant) || tree.HasCast(moment, "DATE") || dropsZone {
-			return false
-		}
-	}
-	return zone.Text() == "" || !isUTC(zone.Text())
 }
 
 // rewriteAtTimeZone makes AT TIME ZONE convert the time of a sample to the zone. DuckDB would convert it from the zone,

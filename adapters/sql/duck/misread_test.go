@@ -7,20 +7,26 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 )
 
+// expectOutcome expects a result. After "rejected: ", want has a part of the error instead.
+func expectOutcome(t *testing.T, dialect statement.Dialect, text, want string, values ...string) {
+	t.Helper()
+	var parameters []statement.Parameter
+	for _, value := range values {
+		parameters = append(parameters, statement.Parameter{Text: value})
+	}
+	got := outcomeOf(t, dialect, text, parameters...)
+	advice, isRejected := strings.CutPrefix(want, "rejected: ")
+	if got != want && (!isRejected || !strings.Contains(got, "rejected: ") || !strings.Contains(got, advice)) {
+		t.Errorf("%s with %q in the dialect %v\n%s, want %s", text, values, dialect, got, want)
+	}
+}
+
 // TestResultIsWhatWasWritten expects the result, or a rejection with the right spelling, in both dialects.
 func TestResultIsWhatWasWritten(t *testing.T) {
 	f := func(text, want string, values ...string) {
 		t.Helper()
-		var parameters []statement.Parameter
-		for _, value := range values {
-			parameters = append(parameters, statement.Parameter{Text: value})
-		}
-		for name, dialect := range dialects {
-			got := outcomeOf(t, dialect, text, parameters...)
-			advice, isRejected := strings.CutPrefix(want, "rejected: ")
-			if got != want && (!isRejected || !strings.Contains(got, "rejected: ") || !strings.Contains(got, advice)) {
-				t.Errorf("%s with %q in the dialect of %s\n%s, want %s", text, values, name, got, want)
-			}
+		for _, dialect := range dialects {
+			expectOutcome(t, dialect, text, want, values...)
 		}
 	}
 	for _, count := range []string{"1.5", "'1.5'", "(1.5)", "(-0.5)", "(3 / 2.0)", "(abs(1.5))", "(value / 20)"} {
@@ -55,11 +61,6 @@ func TestResultIsWhatWasWritten(t *testing.T) {
 	f("SELECT round((avg(value) * 0.05025)::numeric, 2), round(min(value::numeric) * 0.1005, 2) FROM mem", "1.01,1.01")
 	f("WITH a AS (SELECT 1.005::numeric AS x), b AS (SELECT -x AS y FROM a) SELECT round(b.y, 2) FROM b", "-1.01")
 
-	const local = "SELECT count(*) FROM mem WHERE "
-	f(local+"local_time(time, 'Asia/Tokyo') > '1970-01-01 00:00:00+09'", "rejected: omit the offset")
-	f(local+"time AT TIME ZONE 'Asia/Tokyo' > $1", "rejected: omit the offset", "1970-01-01T00:00:00.000Z")
-	f(local+"local_time(time, 'UTC') > '1960-01-01T00:00:00Z'", "3")
-	f(local+"time BETWEEN TIMESTAMP '1960-01-01' AT TIME ZONE 'Asia/Tokyo' AND '2100-01-01T00:00:00Z'", "3")
 	f("SELECT last(value ORDER BY time), median(value) FROM mem", "30.0,20.0")
 }
 

@@ -112,9 +112,9 @@ func firstArgument(call *tree.Bound, originOf func(*tree.Bound) origin) (first o
 func (l *lineage) operands(n *tree.Bound) origin {
 	var times, others origin
 	for _, operand := range n.Parts {
-		switch kind := cmp.Or(operand.Type.ID(), operand.Then.Type.ID()); {
+		switch {
 		case operand.Role == tree.RoleData:
-		case strings.HasPrefix(kind, "TIMESTAMP"), kind == "DATE":
+		case isTimeOperand(operand):
 			times |= l.expression(operand)
 		default:
 			others |= l.expression(operand)
@@ -128,6 +128,12 @@ func (l *lineage) operands(n *tree.Bound) origin {
 		l.parameter = outer
 	}
 	return from
+}
+
+// isTimeOperand reports whether an operand, or the result of a WHEN, is a timestamp or a date.
+func isTimeOperand(operand *tree.Bound) bool {
+	kind := cmp.Or(operand.Type.ID(), operand.Then.Type.ID())
+	return strings.HasPrefix(kind, "TIMESTAMP") || kind == "DATE"
 }
 
 func isConversion(n *tree.Bound) bool { return n.Name == tree.AtTimeZone && len(n.Args) == 2 }

@@ -133,6 +133,7 @@ func (r *run) passes() []pass {
 		{always, r.rewriteAtTimeZone},
 
 		// Reject what would be misread. From here on its columns stay the same.
+		{reads, r.checkLocalBounds},
 		{reads, r.checkWindowZones},
 		{reads, r.typeLiterals},
 		{reads, r.fractions.rejectRoundedFractions},
