@@ -70,3 +70,17 @@ func TestConversionThatCannotBeCorrectedIsRejected(t *testing.T) {
 		t.Errorf("%s, want a rejection that names local_time", got)
 	}
 }
+
+func TestTimescaleFunctionsNameOurSpelling(t *testing.T) {
+	f := func(text, want string) {
+		t.Helper()
+		for _, dialect := range dialects {
+			expectOutcome(t, dialect, text, want)
+		}
+	}
+	f("SELECT LAST(value, time) FROM mem", "rejected: write last(value ORDER BY time)")
+	f("SELECT host, first(value, time) FROM mem GROUP BY host", "rejected: write first(value ORDER BY time)")
+	f("SELECT time_bucket_gapfill('1 hour', time), avg(value) FROM mem GROUP BY 1", "rejected: FROM aggregate(")
+	f("SELECT locf(avg(value)) FROM mem", "rejected: fill := 'previous'")
+	f("SELECT first(value ORDER BY time), last(value ORDER BY time) FROM mem", "10.0,30.0")
+}

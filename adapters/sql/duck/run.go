@@ -100,6 +100,7 @@ func (r *run) passes() []pass {
 	return []pass{
 		// Parse, check, and give the statement its meaning where that needs no types.
 		{always, r.parse},
+		{always, r.rejectTimescaleCalls},
 		{duckDB, r.rejectCalls},
 		{duckDB, r.widenBareDecimals},
 		{postgres, r.postgres.Translate},
