@@ -18,7 +18,10 @@ func (d permitted) covers(request, place string) bool {
 // allowed lists all differences. Each breaks programs, so it is also in CHANGELOG.md, with a migration.
 var allowed = []permitted{}
 
-const untypedNull = "an untyped NULL is no INTEGER"
+const (
+	untypedNull    = "an untyped NULL is no INTEGER"
+	ambiguousTilde = "~ now matches any part of a string, which would change the result without an anchor"
+)
 
 // allowedResults lists the differences in the results of TestStatements, which CHANGELOG.md names too.
 var allowedResults = []permitted{
@@ -33,6 +36,9 @@ var allowedResults = []permitted{
 	{httpMark + "SELECT INTERVAL 1 HOUR, INTERVAL '1' DAY", "body.columns[9]", untypedNull},
 	{postgresMark + "SELECT INTERVAL 1 HOUR, INTERVAL '1' DAY", "body.columns[9]", untypedNull},
 	{httpMark + "SELECT row(a,b), [a,b], []", "body.columns[2]", untypedNull},
+	{httpMark + "SELECT count(*) AS n FROM cpu WHERE host ~ 'web-1'", "status was 200, is 400", ambiguousTilde},
+	{httpMark + "SELECT count(*) AS n FROM cpu WHERE host !~ 'web'", "status was 200, is 400", ambiguousTilde},
+	{httpMark + "SELECT s ~* 'a', s !~* 'a'", "status was 200, is 400", ambiguousTilde},
 }
 
 // corrected lists the wrong results that a release returned for its stored data, with the right ones, by release

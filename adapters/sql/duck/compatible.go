@@ -13,10 +13,9 @@ import (
 // dialectSettings choose the meanings that the manual gives, and accept what tools generate, such as ORDER BY true.
 // TestDialectSettings has a statement for each.
 var dialectSettings = map[string]string{
-	"regex_match_operator_semantics": "'full'",
-	"lambda_syntax":                  "'ENABLE_SINGLE_ARROW'",
-	"error_on_division_by_zero":      "false",
-	"order_by_non_integer_literal":   "true",
+	"lambda_syntax":                "'ENABLE_SINGLE_ARROW'",
+	"error_on_division_by_zero":    "false",
+	"order_by_non_integer_literal": "true",
 }
 
 // roundEven replaces round_even and roundbankers. DuckDB's miss a decimal tie, and make 45.5 of 45.55.

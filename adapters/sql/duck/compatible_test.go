@@ -13,10 +13,9 @@ import (
 // TestDialectSettings runs a statement for each setting with it, and without it.
 func TestDialectSettings(t *testing.T) {
 	cases := map[string]struct{ expression, want string }{
-		"regex_match_operator_semantics": {"'web-10' ~ 'web-1'", "false"},
-		"lambda_syntax":                  {"list_transform([1], x -> x + 1)", "[2]"},
-		"error_on_division_by_zero":      {"coalesce(1 // 0, 1 % 0, -1)", "-1"},
-		"order_by_non_integer_literal":   {"(SELECT 1 ORDER BY true)", "1"},
+		"lambda_syntax":                {"list_transform([1], x -> x + 1)", "[2]"},
+		"error_on_division_by_zero":    {"coalesce(1 // 0, 1 % 0, -1)", "-1"},
+		"order_by_non_integer_literal": {"(SELECT 1 ORDER BY true)", "1"},
 	}
 	all := dialectSettings
 	t.Cleanup(func() { dialectSettings = all })

@@ -17,7 +17,7 @@ func TestNamesAreDuckDBs(t *testing.T) {
 round(avg(value), 2)
 sum(value)::INT / 2
 max(time) + INTERVAL 1 DAY
-count(*) FILTER (WHERE host ~ 'a.*')
+count(*) FILTER (WHERE host ~ '^a')
 max(host) NOT IN ('a', 'b')
 quantile_cont(value, 0.95)
 avg(value) * 1e3|(avg("value") * CAST(1000.0 AS DOUBLE))

@@ -28,7 +28,7 @@ func TestPostgresDialect(t *testing.T) {
 	}
 	const differences = "SELECT 'web-1' ~ '^web' a, 7/2 b, 0.12345::numeric c, 16777217::float d"
 	f(differences, "true,3,0.12345,16777217.0")
-	if got, err := run(t, newSource(), differences, statement.CSV); got != "a,b,c,d\nfalse,3.5,0.12345,16777216.0\n" {
+	if got, err := run(t, newSource(), differences, statement.CSV); got != "a,b,c,d\ntrue,3.5,0.12345,16777216.0\n" {
 		t.Errorf("DuckDB's dialect: %s%v", got, err)
 	}
 	f(`SELECT 'ab' !~ 'b', 'Ab' ~* '^a', 'Ab' !~* 'B', E'a\nb' ~ 'a.b' AS x, ('ab' ~ 'a')::text ~ 'ru', ~1`,

@@ -103,6 +103,7 @@ func (r *run) passes() []pass {
 		{always, r.rejectTimescaleCalls},
 		{duckDB, r.rejectCalls},
 		{duckDB, r.widenBareDecimals},
+		{duckDB, r.translateTildes},
 		{postgres, r.postgres.Translate},
 		{always, r.keepMeaning},
 		{duckDB, r.stmt.Settle},

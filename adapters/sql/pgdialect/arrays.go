@@ -52,14 +52,14 @@ func (a *Arrays) replacementOfArray(n *tree.Node) (sql string, arguments []*tree
 		return a.arrayParameter(n), []*tree.Node{n}
 	case notesOf(n).arrayOperand && n.Text() != "":
 		return a.listOf(statement.Parameter{Text: n.Text()}), nil
-	case n.CastsTo("LIST") && len(elementsOf(n.Operand())) > 0:
-		for _, element := range elementsOf(n.Operand()) {
+	case n.CastsTo("LIST") && len(tree.ElementsOf(n.Operand())) > 0:
+		for _, element := range tree.ElementsOf(n.Operand()) {
 			arguments = append(arguments, tree.NewCast(element, n.CastType().Child(), tree.As[tree.Cast](n).Try))
 		}
 		return "[" + tree.Numbered("$", arguments) + "]", arguments
 	case comparesEqual(n) && unnest.FunctionName() == "unnest" &&
-		unnest.Position() == 0 && len(elementsOf(unnest.Arg(0))) > 0: // the parser's own unnest
-		arguments = append([]*tree.Node{n.Operand()}, elementsOf(unnest.Arg(0))...)
+		unnest.Position() == 0 && len(tree.ElementsOf(unnest.Arg(0))) > 0: // the parser's own unnest
+		arguments = append([]*tree.Node{n.Operand()}, tree.ElementsOf(unnest.Arg(0))...)
 		// Without the cast, the parser would merge IN with a NOT around it.
 		return "($1 IN (" + tree.Numbered("$", arguments)[len("$1, "):] + "))::BOOLEAN", arguments
 	}
@@ -69,13 +69,6 @@ func (a *Arrays) replacementOfArray(n *tree.Node) (sql string, arguments []*tree
 // comparesEqual reports whether n is = ANY of a subquery, or IN.
 func comparesEqual(n *tree.Node) bool {
 	return tree.Op(tree.Peek[tree.Subquery](n).Comparison) == tree.OpEqual
-}
-
-func elementsOf(list *tree.Node) []*tree.Node {
-	if list.FunctionName() != "list_value" && list.Op() != tree.OpArray {
-		return nil
-	}
-	return list.Args()
 }
 
 // arrayParameter returns the SQL for a parameter if it is an array. To describe a statement it stands for an element.

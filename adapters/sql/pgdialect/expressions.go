@@ -139,17 +139,10 @@ func (t *translation) replacementOf(n *tree.Node) (sql string, arguments []*tree
 var patternOperators = map[string]string{
 	"~~": `like_escape($1, $2, '\')`, "!~~": `not_like_escape($1, $2, '\')`,
 	"~~*": `ilike_escape($1, $2, '\')`, "!~~*": `not_ilike_escape($1, $2, '\')`,
-	"~": "regexp_matches($1, $2, 's')",
 }
 
 func mayEscape(pattern *tree.Node) bool {
 	return tree.IsVariable(pattern) || strings.Contains(pattern.Text(), `\`)
-}
-
-// isCaseless reports whether a call was written as ~* or !~*, for which the parser adds the option i.
-func isCaseless(call *tree.Node) bool {
-	option := call.Arg(2)
-	return call.FunctionName() == "regexp_full_match" && option != nil && option.Offset() < 0
 }
 
 // sortsDistinct are the aggregates whose results show that PostgreSQL sorts to remove duplicates.
@@ -157,17 +150,15 @@ var sortsDistinct = tree.SetOf("string_agg array_agg")
 
 func (t *translation) replacementOfCall(n *tree.Node) (sql string, arguments []*tree.Node) {
 	name, arguments := strings.ToLower(n.FunctionName()), n.Args()
-	if isCaseless(n) {
-		return callOf("~*", arguments[:2]...)
+	matches, isTilde := patternOperators[name], t.stmt.IsTilde(n)
+	if isTilde {
+		matches, arguments = tree.TildeSQL(n), arguments[:2]
 	}
-	if name == "regexp_full_match" && t.isTilde(n) {
-		name = "~"
-	}
-	switch pattern, matches := n.Arg(1), patternOperators[name]; {
+	switch pattern := n.Arg(1); {
 	case matches != "" && takesArray[pattern.FunctionName()] && IsMacro(pattern.FunctionName()):
 		return pattern.FunctionName() + "(list_transform($2, lambda _pattern: " +
 			strings.Replace(matches, "$2", "_pattern", 1) + "))", []*tree.Node{arguments[0], pattern.Arg(0)}
-	case matches != "" && pattern != nil && (name == "~" || mayEscape(pattern)):
+	case matches != "" && pattern != nil && (isTilde || mayEscape(pattern)):
 		return matches, arguments
 	case tree.IsSeries(n):
 		return t.typedSeries(arguments), arguments
@@ -215,12 +206,6 @@ func callLike(call *tree.Node, function string, argument *tree.Node) *tree.Node 
 	call = call.Clone()
 	tree.As[tree.Call](call).Name, tree.As[tree.Call](call).Args = function, []*tree.Node{argument}
 	return call
-}
-
-// isTilde reports whether a call of regexp_full_match was written as the operator ~ or !~.
-func (t *translation) isTilde(call *tree.Node) bool {
-	at := call.Offset()
-	return tree.BeginsWith(t.stmt.SQL(), at, "~") || tree.BeginsWith(t.stmt.SQL(), at, "!")
 }
 
 // readOverlaps turns (a, b) OVERLAPS (c, d) into a call.

@@ -27,3 +27,11 @@ func NamesColumn(part *Node, name string) bool {
 	refers := func(n *Node) bool { return HasName(n.Path(), name) || HasName(Peek[Join](n).Using, name) }
 	return part.Contains(refers)
 }
+
+// ElementsOf returns the elements of [a, b] or ARRAY[a, b], and none for any other expression.
+func ElementsOf(list *Node) []*Node {
+	if list.FunctionName() != "list_value" && list.Op() != OpArray {
+		return nil
+	}
+	return list.Args()
+}

@@ -42,8 +42,6 @@ CREATE MACRO pg_variadic_format(items) AS list_transform([items], lambda _items:
     [_done[1] || pg_format_value(_next[1], _items[1 + pg_format_position(_next[1], _done[2])]['text']),
       pg_format_position(_next[1], _done[2])::TEXT]), ['', '0'])[1])[1];
 
-CREATE MACRO "~*"(s, pattern) AS regexp_matches(s, pattern, 'is');
-CREATE MACRO "!~*"(s, pattern) AS NOT regexp_matches(s, pattern, 'is');
 CREATE MACRO pg_similar(pattern) AS '(?s)^(?:' || list_aggr(list_transform(
   regexp_extract_all(pattern, '(?s)\\.|\[(\[:\w+:\]|[^\]])*\]|.|^$'),
   lambda _c: coalesce(MAP {'%': '.*', '_': '.', '.': '\.', '^': '\^', '$': '\$'}[_c], _c)), 'string_agg', '') || ')$';
