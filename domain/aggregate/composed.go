@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -197,7 +198,18 @@ func shareOfSum(own, total *Partial) (Value, error) {
 	if err := cmp.Or(errPart, errWhole); err != nil {
 		return Value{Aggregation: ShareOfSum}, err
 	}
+	if math.Abs(whole) <= total.cancellationError() {
+		whole = 0
+	}
 	return quotient(ShareOfSum, part, whole)
+}
+
+// cancellationError bounds what rounding leaves of a sum whose values cancel out, as 10.10, 20.20 and -30.30 do. In
+// such a sum, the values of either sign make up half of Σ|v|.
+func (p *Partial) cancellationError() float64 {
+	const relativeError = 1e-15 // of Σ|v|, see Partial
+	smallerExtreme := max(0, min(-p.min, p.max))
+	return 2 * relativeError * smallerExtreme * float64(p.Count())
 }
 
 // quotient returns a share, which is null without a denominator.

@@ -146,3 +146,34 @@ func TestComposedAggregationsAreCharged(t *testing.T) {
 		}
 	}
 }
+
+func TestTotalWithinItsRoundingErrorHasNoShares(t *testing.T) {
+	f := func(hasShares bool, amounts ...float64) {
+		t.Helper()
+		var all []trace
+		for i, amount := range amounts {
+			all = append(all, trace{series: seriesOf(t, "a", i), times: []int64{0}, values: []float64{amount}})
+		}
+		q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: all[0].series.Name(), GroupBy: []string{"i"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		result, err := aggregatetest.Compute(
+			aggregate.Request{Query: q, Aggregations: []aggregate.Aggregation{aggregate.ShareOfSum}},
+			func(q aggregate.Query) (aggregate.Table, error) { return tableOfTraces(q, all) })
+		if err != nil || result.GroupCount != len(amounts) {
+			t.Fatalf("%v has %d groups: %v", amounts, result.GroupCount, err)
+		}
+		for r := result.Read(); r.NextGroup() && r.NextWindow(); {
+			if r.Values[0].Null == hasShares {
+				t.Errorf("%v has the share %+v", amounts, r.Values[0])
+			}
+		}
+	}
+	f(false, 10.10, 20.20, -30.30)
+	f(false, 0.1, 0.2, -0.3)
+	f(false, append(slices.Repeat([]float64{-0.07}, 1000), 70)...)
+	f(true, 1e9, -1e9, 0.01) // a cent is left
+	f(true, 1e-300, 2e-300)
+	f(true, 1e300, -1)
+}
