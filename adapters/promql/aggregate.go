@@ -144,6 +144,10 @@ func (x *execution) computeAggregate(
 	req.Now = metric.Timestamp(x.engine.options.Now().UnixMicro())
 	req.UnknownTags = aggregate.WarnOfUnknownTags // A rule must not fail until its first error has been recorded.
 	selector, _ := of.VectorSelector.(*parser.VectorSelector)
+	req.PromQLRange = "[" + model.Duration(of.Range).String() + "]"
+	if selector.OriginalOffset != 0 {
+		req.PromQLRange += " offset " + model.Duration(selector.OriginalOffset).String()
+	}
 	n := aggregateCall{
 		from: from, request: req, width: of.Range.Milliseconds(), offset: selector.OriginalOffset.Milliseconds(),
 		index: map[string]int{},
@@ -255,6 +259,9 @@ func (n *aggregateCall) read(ctx context.Context, first millis, count, stride in
 	}
 	defer result.Release()
 	n.request.UnknownTags = aggregate.IgnoreUnknownTags // once is enough
+	if !result.IsEmpty {                                // or else it was not checked
+		n.request.RejectsCounters = false
+	}
 	n.from.samplesRead += result.SamplesRead
 	n.cost += result.SamplesRead + cellCost*int64(result.CellCount)
 	for _, warning := range result.Warnings {

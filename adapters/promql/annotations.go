@@ -16,9 +16,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
-// metadataAgeMax is how long metadata is shown after a client sent it.
-const metadataAgeMax = 24 * time.Hour
-
 // isAnnotation reports whether a metric, or a series given by its key, stores exemplars or metadata.
 func isAnnotation(key string) bool {
 	name, _, _ := strings.Cut(key, "{")
@@ -99,7 +96,7 @@ func (e *Engine) Metadata(
 	if err != nil {
 		return nil, err
 	}
-	first := micros(now.Add(-metadataAgeMax).UnixMilli(), 0)
+	first := micros(now.Add(-metric.MetadataAgeMax).UnixMilli(), 0)
 	selector := rawdata.Selector{Metric: of}
 	if selector.Range, err = calendar.NewTimeRange(&first, nil); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package metric
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -44,6 +45,21 @@ func (s Selector) String() string {
 		parts = append(parts, m.promQL())
 	}
 	return "{" + strings.Join(parts, ", ") + "}"
+}
+
+// keywords are the plain names that PromQL does not take for a metric, in any case.
+var keywords = []string{"on", "ignoring", "bool", "group_left", "group_right", "atan2", "inf", "nan"}
+
+// ShortString is String with the name of the metric in front where PromQL allows that, as in cpu{host="a"}.
+func (s Selector) ShortString() string {
+	name := s.Metric.text
+	if !plainName.MatchString(strings.ReplaceAll(name, ":", "_")) || slices.Contains(keywords, strings.ToLower(name)) {
+		return s.String()
+	}
+	if s.Matchers.IsZero() {
+		return name
+	}
+	return name + Selector{Matchers: s.Matchers}.String()
 }
 
 func (m Matcher) promQL() string {

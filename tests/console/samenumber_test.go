@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,10 +88,13 @@ func selectionsFor(function string) []string {
 		return []string{"metric=work_total&by=zone", "metric=calls&by=zone"}
 	}
 	all := []string{"metric=level&by=zone", "metric=work_total&by=zone&filter=host!=h1", "metric=calls&by=zone"}
+	if strings.HasPrefix(function, "share_of_") { // TestFunctionsOfEachKind has those of counters and deltas.
+		all = slices.Delete(all, 1, 2)
+	}
 	if function != "share" {
 		all = append(all, "metric=calls&by=zone&filter=value>20&filter=host!~h0")
 	}
-	if function != "time_avg" && function != "integral" && function != "duration" {
+	if !slices.Contains([]string{"time_avg", "integral", "duration", "share_of_count"}, function) {
 		all = append(all, "metric=sent&by=zone")
 	}
 	return all

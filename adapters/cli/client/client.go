@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -248,6 +249,7 @@ func faultOf(resp *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBytesMax)) // a partial body is still useful
 	type report struct {
 		Code, Message, Scope string
+		Query                string
 		Samples              json.RawMessage // a count, or the positions of rejected samples
 	}
 	var response struct {
@@ -272,6 +274,9 @@ func faultOf(resp *http.Response) error {
 	e := fault.New(kind, found.Code, found.Message)
 	if found.Scope != "" {
 		e = e.WithDetail(detailScope, found.Scope)
+	}
+	if found.Query != "" {
+		e = e.WithDetail(aggregate.DetailQuery, found.Query)
 	}
 	if samples, err := strconv.ParseInt(string(found.Samples), 10, 64); err == nil && samples > 0 {
 		e = e.WithDetail(DetailSamples, samples)

@@ -190,3 +190,20 @@ func MetadataOf(s rawdata.Series) (m prompb.MetricMetadata, found bool) {
 	}
 	return m, found
 }
+
+// MetadataDecoder decodes metadata for those who do not know Prometheus' messages.
+type MetadataDecoder struct{}
+
+// TypeOf returns the type in the newest metadata of s.
+func (MetadataDecoder) TypeOf(s rawdata.Series) metric.Type {
+	switch m, _ := MetadataOf(s); m.Type {
+	case prompb.MetricMetadata_UNKNOWN:
+		return metric.TypeUnknown
+	case prompb.MetricMetadata_COUNTER:
+		return metric.TypeCounter
+	case prompb.MetricMetadata_HISTOGRAM, prompb.MetricMetadata_SUMMARY:
+		return metric.TypeDistribution
+	default:
+		return metric.TypeOther
+	}
+}
