@@ -56,7 +56,17 @@ type drawnChart struct {
 }
 
 // draw runs the chart of a URL's query string, or its translation if mode is promql or sql.
-func (u *user) draw(search, mode string) (chart drawnChart) {
+func (u *user) draw(search, mode string) drawnChart {
+	u.t.Helper()
+	chart := u.tryDraw(search, mode)
+	if chart.Failure != "" {
+		u.t.Fatalf("%s %s: %s", search, mode, chart.Failure)
+	}
+	return chart
+}
+
+// tryDraw is draw for a chart that may fail.
+func (u *user) tryDraw(search, mode string) (chart drawnChart) {
 	u.t.Helper()
 	_, err := browser.Evaluate[int](u.page, fmt.Sprintf(`(window.drawn = undefined, (async (search, mode) => {
 		const modules = ["query", "run", "translate", "sources/promql"]
@@ -79,9 +89,6 @@ func (u *user) draw(search, mode string) (chart drawnChart) {
 	text, err := browser.Evaluate[string](u.page, "window.drawn")
 	u.must(err)
 	u.must(json.Unmarshal([]byte(text), &chart))
-	if chart.Failure != "" {
-		u.t.Fatalf("%s %s: %s", search, mode, chart.Failure)
-	}
 	return chart
 }
 

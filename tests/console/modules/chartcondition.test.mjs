@@ -6,6 +6,11 @@ import { seeded } from "./random.mjs";
 
 const minute = 60_000;
 const join = " and on (a) (present_over_time(i[1h]) and on (b) present_over_time(k[1h]))";
+const increase = 'aggregate(x{a="b"}[5m], "increase", "group_by=a")';
+const quotients = [
+  `(${increase}\n  or 0 * ${increase})\n/ (${increase} > 0)`,
+  `${increase}\n/ on () group_left () (sum(${increase}) > 0)`,
+];
 
 test("a condition is read as it was written, also after its group's interval has changed", (t) => {
   const { random, any } = seeded(t);
@@ -15,7 +20,7 @@ test("a condition is read as it was written, also after its group's interval has
     let expr = any("x", "(a and b)", "max_over_time((x)[2m:15s])", "x # > 1\n",
       'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))",
       'aggregate(x{a="]) > 1"}[5m], "p99.9", "group_by=a")', 'aggregate(x[1m], "share", "where=a=~\\"b")',
-      'aggregate(x[1h], "count_distinct", "group_by=a,b", "of=c")',
+      'aggregate(x[1h], "count_distinct", "group_by=a,b", "of=c")', ...quotients,
       `sum by (a) ((count_over_time(x[5m])${join}))`);
     if (kind === "samples") {
       expr = any("x", "max", "job:x:max", 'x{a="}[2m]) or \\" > 1"}', "x {a='\"}'}", '{__name__="a.b"}',
@@ -89,4 +94,12 @@ test("a total from aggregate() that does not wait reads a complete range as well
   f("5m", ">", 'max_over_time((aggregate(x[5m], "increase"))[2m:1m]) > 5');
   f("5m", "<", 'aggregate(x[5m] offset 1m, "increase") < 5');
   f("1d", ">", 'aggregate(x[1d], "increase") > 5');
+});
+
+test("the share of a counter is read once in each evaluation", () => {
+  for (const expr of quotients) {
+    const text = writeCondition({ kind: "series", unit: "ratio", step: 15000 },
+      { expr, operator: ">", threshold: 0.05 }, { interval: minute, pendingFor: 0 });
+    assert.equal(text.split(" #")[0], `${expr.replaceAll("[5m]", "[5m] offset 1m")} > 0.05`);
+  }
 });

@@ -12,6 +12,7 @@ import { markError } from "../widgets/editor.js";
 import { reasonOf } from "../widgets/failure.js";
 import { missing } from "../widgets/missing.js";
 import { isOutage } from "../widgets/status.js";
+import { offerQuotient } from "./quotientlink.js";
 
 // explain returns a paragraph for each query of a chart that needs one. It marks parse errors in the form's editors.
 export async function explain(chart, { all, results }, { form, suggestions, signal }) {
@@ -25,6 +26,8 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1) ||
       (isAcrossSeries(query) && query.filters.length > 0); // with a mistyped tag, != selects all series
     if (failure !== undefined && isOutage(failure)) return problem("Not loaded. ", reasonOf(failure));
+    const offer = failure !== undefined && offerQuotient(chart, parts[i], query, failure);
+    if (offer) return problem(...offer);
     if (query.mode === "sql") return failure !== undefined && problem(failure.message); // a table may be no metric
     if (failure === undefined ? isSuspect : failure.status === 404) {
       const reason = await missing(query, suggestions).catch(() => ""); // a guess at the cause may fail
