@@ -83,11 +83,8 @@ func (c calls) runnerOf(s *system) shareRunner {
 	run := func(ctx context.Context, q shareQuery) (float64, error) {
 		client := node.NewClient(s.urls[0], 1).WithTimeout(settleDurationMax)
 		defer client.Close()
-		switch {
-		case s.peer:
+		if s.peer {
 			return c.askPeer(ctx, client, q)
-		case s.before && q.agg != "count":
-			return 0, errors.ErrUnsupported
 		}
 		var response aggregateTree
 		err := client.Get(ctx, "/aggregate", &response, append([]string{
