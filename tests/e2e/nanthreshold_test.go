@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -66,7 +67,7 @@ func TestStoredNaNThresholdFailsItsQueries(t *testing.T) {
 		}
 		query := func(status int, expression string) string {
 			t.Helper()
-			form := url.Values{"query": {fmt.Sprintf(expression, name)}, "time": {fmt.Sprint(cornerTime + 60)}}
+			form := url.Values{"query": {fmt.Sprintf(expression, name)}, "time": {strconv.Itoa(cornerTime + 60)}}
 			return do(t, c, status, http.MethodGet, "/api/v1/query?"+form.Encode(), "").Body
 		}
 		const quantile = "histogram_quantile(0.9, sum(rate(%s[5m])))"
