@@ -85,6 +85,13 @@ func (b *localBounds) isMisread(n *tree.Bound) bool {
 
 // follow returns the kinds of times that an expression is computed from.
 func (b *localBounds) follow(n *tree.Bound) timeKind {
+	if n.Type.ID() == "DATE" { // A date has no offset, whichever literal it comes from.
+		return b.followByClass(n) &^ literalWithOffset
+	}
+	return b.followByClass(n)
+}
+
+func (b *localBounds) followByClass(n *tree.Bound) timeKind {
 	switch {
 	case n.Type.ID() == "BOOLEAN":
 		return 0

@@ -30,6 +30,9 @@ func TestLocalTimesAreNotComparedWithOffsets(t *testing.T) {
 	f("mem JOIN (SELECT $z::TIMESTAMP AS bound) b ON $l < bound", rejected)
 
 	f("mem WHERE local_time(time, 'UTC') < $z", "3")
+	f("mem WHERE $l::DATE = $z::DATE", "3")
+	f("mem JOIN (SELECT unnest(generate_series($z::TIMESTAMP, $z::TIMESTAMP, INTERVAL 1 DAY))::DATE AS d) days "+
+		"ON $l::DATE = d", "3")
 	f("(SELECT time AT TIME ZONE 'UTC' AS t FROM mem) m WHERE t < $z", "3")
 	f("mem WHERE time BETWEEN TIMESTAMP '1960-01-01' $at AND $z", "3")
 	f("(SELECT time, $l AS t FROM mem) m WHERE time < $z AND t >= '1970-01-01 09:00:00'", "3")
