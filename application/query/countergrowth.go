@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -25,19 +26,21 @@ var lookbacks = []time.Duration{time.Minute, 40 * time.Minute, recentLookback, 3
 
 // tail has the newest samples of a series that have been read.
 type tail struct {
-	key     string
-	newest  metric.Timestamp
-	from    metric.Timestamp // of the last read
-	samples []aggregate.Point
-	isDone  bool
+	key         string
+	newest      metric.Timestamp
+	newestValue float64
+	from        metric.Timestamp // of the last read
+	samples     []aggregate.Point
+	isDone      bool
 }
 
 // evidenceOfGrowth looks at the newest samples of some of the series, which may be after the request's range.
 func (c *counterCheck) evidenceOfGrowth(ctx context.Context, keys []string) (aggregate.CounterEvidence, error) {
-	tails, err := c.findTails(ctx, spreadOver(keys, aggregate.GrowthSeries))
+	tails, err := c.findTails(ctx, keys)
 	if err != nil {
 		return aggregate.NoEvidence, err
 	}
+	tails = chooseTails(tails)
 	name := c.req.Query.Metric()
 	var growth aggregate.Growth
 	for _, lookback := range lookbacks {
@@ -59,16 +62,25 @@ func (c *counterCheck) evidenceOfGrowth(ctx context.Context, keys []string) (agg
 	return growth.Evidence(name), nil
 }
 
-// spreadOver returns at most count of the keys, evenly spaced: neighbours are often idle together.
-func spreadOver(keys []string, count int) []string {
-	spread := make([]string, min(count, len(keys)))
-	for i := range spread {
-		spread[i] = keys[i*len(keys)/len(spread)]
+// chooseTails returns at most aggregate.GrowthSeries of the tails. Half of them have the highest values, since most
+// series of a counter may be idle, but not those. The others are evenly spaced among the rest: events that were all
+// chosen for a high last value would seem to rise.
+func chooseTails(tails []*tail) []*tail {
+	const half = aggregate.GrowthSeries / 2
+	if len(tails) <= aggregate.GrowthSeries {
+		return tails
 	}
-	return spread
+	slices.SortFunc(tails, func(a, b *tail) int {
+		return cmp.Or(cmp.Compare(b.newestValue, a.newestValue), cmp.Compare(a.key, b.key))
+	})
+	chosen, rest := slices.Clone(tails[:half]), tails[half:]
+	for i := range half {
+		chosen = append(chosen, rest[(i+1)*len(rest)/half-1])
+	}
+	return chosen
 }
 
-// findTails finds the times of the newest samples.
+// findTails finds the newest samples.
 func (c *counterCheck) findTails(ctx context.Context, keys []string) ([]*tail, error) {
 	found, err := c.samples(ctx, 0, rawdata.Selector{
 		Metric: c.req.Query.Metric(),
@@ -80,6 +92,9 @@ func (c *counterCheck) findTails(ctx context.Context, keys []string) ([]*tail, e
 	for i := range found {
 		tails[i] = &tail{
 			key: found[i].Series.Key(), newest: metric.Timestamp(found[i].Summary().Last), from: metric.TimestampMax,
+		}
+		for _, point := range newestNumbers(&found[i], 1) {
+			tails[i].newestValue = point.Value
 		}
 	}
 	return tails, err

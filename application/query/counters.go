@@ -64,7 +64,7 @@ func (s *Service) rejectSharesOfCounters(
 	case evidence == aggregate.NotCounter:
 		s.events.add(selection, req.Now)
 	case evidence != aggregate.NoEvidence:
-		return req.ShareOfCounterError(evidence)
+		return req.ShareOfCounterError(evidence, result)
 	}
 	return nil
 }
@@ -112,22 +112,35 @@ func (c *counterCheck) candidates(ctx context.Context) (keys []string, hasDeltas
 	if err != nil {
 		return nil, false, err
 	}
-	if len(keys) > candidatesMax { // The kind that decides may be among the others.
-		decisive := metric.Matcher{
-			Key: metric.TemporalityTag, Op: metric.MatchNoneOf, Values: []string{metric.TemporalityDelta},
+	if len(keys) > candidatesMax {
+		for _, decisive := range c.decisiveSeries() {
+			more, err := c.listWith(ctx, decisive, isActive)
+			if err != nil {
+				return nil, false, err
+			}
+			keys = slices.Compact(slices.Sorted(slices.Values(slices.Concat(keys, more))))
 		}
-		if c.req.SharesSeries() {
-			decisive.Op = metric.MatchAnyOf
-		}
-		more, err := c.listWith(ctx, decisive, isActive)
-		if err != nil {
-			return nil, false, err
-		}
-		keys = slices.Compact(slices.Sorted(slices.Values(slices.Concat(keys, more))))
 	}
 	listed := len(keys)
 	keys = slices.DeleteFunc(keys, isDeltaKey)
 	return keys, len(keys) < listed, nil
+}
+
+// decisiveSeries returns a matcher for each kind of series that decides the check, and that a truncated listing may
+// lack: those with deltas or those without, and those outside the part of a share, which may be idle as a whole.
+func (c *counterCheck) decisiveSeries() []metric.Matcher {
+	temporality := metric.Matcher{
+		Key: metric.TemporalityTag, Op: metric.MatchNoneOf, Values: []string{metric.TemporalityDelta},
+	}
+	if c.req.SharesSeries() {
+		temporality.Op = metric.MatchAnyOf
+	}
+	if !c.req.Has(aggregate.Share) || len(c.req.Conditions) == 0 {
+		return []metric.Matcher{temporality}
+	}
+	outside := c.req.Conditions[0]
+	outside.Op = outside.Op.Negated()
+	return []metric.Matcher{temporality, outside}
 }
 
 func isDeltaKey(key string) bool {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -256,30 +257,77 @@ func TestFailedCheckLeavesAWarning(t *testing.T) {
 	}
 }
 
+// TestBusySeriesAreFoundAmongIdleOnes has fleets in which only one series of each host grows, whatever its place in the
+// order of the keys.
+func TestBusySeriesAreFoundAmongIdleOnes(t *testing.T) {
+	idle := sampled{30, every(time.Minute), func(int) float64 { return 3 }}
+	for _, hostTag := range []string{"host", "worker"} { // before and after status
+		for _, hosts := range []int{1, 9, 10, 20, 120} {
+			s := newShareStore(t)
+			for host := range hosts {
+				for status, how := range map[string]sampled{
+					"500": idle, "502": idle, "ok": {30, every(time.Minute), rising},
+				} {
+					tags := []string{"status=" + status, fmt.Sprint(hostTag, "=", host)}
+					slices.Sort(tags)
+					s.write("calls{"+strings.Join(tags, ",")+"}", how)
+				}
+			}
+			s.check(s.request("calls", "agg=share&where=status=~5.."), "grows like a counter")
+		}
+	}
+}
+
+// TestManySeriesOfFewEventsAreNoCounter has customers with up to three orders, one on each day.
+func TestManySeriesOfFewEventsAreNoCounter(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	for orders := 1; orders <= 3; orders++ {
+		s := newShareStore(t)
+		for customer := range 100 {
+			s.write(fmt.Sprintf("order_total{customer=%d,status=500}", customer),
+				sampled{orders, every(24 * time.Hour), func(int) float64 { return r.Float64() }})
+		}
+		s.check(s.request("order_total", byTag), "")
+	}
+}
+
 func TestErrorHasTheQuotient(t *testing.T) {
+	s := newShareStore(t)
+	for _, name := range []string{"a", "a:b", "a.b", "on"} { // The samples begin on 21 January.
+		s.write(name+"{env=x,status=500}", sampled{40, every(24 * time.Hour), rising})
+	}
 	f := func(name, parameters, want string, tags ...metric.Matcher) {
 		t.Helper()
 		req, err := params.AggregateOf(name, tags, parameters, params.OfAggregate...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := fault.From(req.ShareOfCounterError(aggregate.DeclaredCounter))
-		if got := e.Details()[0].Value; got != want || !strings.HasSuffix(e.Message(), ": "+want) {
-			t.Errorf("%s: %s, want %s", parameters, e.Message(), want)
+		req.Now, req.UnknownTags = metric.Timestamp(shareTime.UnixMicro()), aggregate.IgnoreUnknownTags
+		_, err = s.Aggregate(t.Context(), req)
+		if e := fault.From(err); e == nil || !strings.HasSuffix(e.Message(), want) {
+			t.Errorf("%s: %v, want it to end with %s", parameters, err, want)
 		}
 	}
 	quotient := func(call, part string) string {
-		return fmt.Sprintf("(%[1]s, %[2]s) or 0 * %[1]s)) / (%[1]s) > 0)", call, part)
+		return fmt.Sprintf("query=(%[1]s, %[2]s) or 0 * %[1]s)) / (%[1]s) > 0)", call, part)
 	}
-	f("a:b", byTag, quotient(`aggregate(a:b[5m], "increase"`, `"where=status=500"`))
+	const now = "/api/v1/query with time=2026-03-01T12:00:00Z, "
+	f("a:b", byTag, now+quotient(`aggregate(a:b[100y], "increase"`, `"where=status=500"`))
 	f("a.b", byTag+"&where=status=502&where=x!~a\\.b&where=value>0&window=1w",
-		quotient(`aggregate({__name__="a.b"}[7d], "increase"`,
-			`"where=status=500", "where=status=502", "where=x!~a\\.b", "where=value>0"`))
-	f("on", byTag+"&from=2025-01-01&to=2025-01-02",
-		quotient(`aggregate({__name__="on"}[2d], "increase"`, `"where=status=500"`))
-	f("a", byTag+"&group_by=b,c&window=90s",
-		quotient(`aggregate(a{env=~"x|y"}[90s], "increase", "group_by=b,c"`, `"where=status=500"`),
+		"/api/v1/query_range with start=2026-01-25T23:59:59.999Z, end=2026-03-01T23:59:59.999Z, step=7d, "+
+			quotient(`aggregate({__name__="a.b"}[7d], "increase"`,
+				`"where=status=500", "where=status=502", "where=x!~a\\.b", "where=value>0"`))
+	f("on", byTag+"&from=2026-02-01&to=2026-02-02",
+		"time=2026-02-02T23:59:59.999Z, "+quotient(`aggregate({__name__="on"}[2d], "increase"`, `"where=status=500"`))
+	f("a", byTag+"&group_by=b,c&window=90s&from=2026-03-01",
+		"time=2026-03-01T12:01:29.999Z, "+
+			quotient(`aggregate(a{env=~"x|y"}[90s], "increase", "group_by=b,c"`, `"where=status=500"`),
 		metric.Matcher{Key: "env", Op: metric.MatchAnyOf, Values: []string{"x", "y"}})
-	const call = `aggregate(a[5m], "increase", "group_by=status", "where=env!=test")`
-	f("a", ofSum+"&where=env!=test", call+" / on () group_left () (sum("+call+") > 0)")
+	const call = `aggregate(a[12h], "increase", "group_by=status", "where=env!=test")`
+	f("a", ofSum+"&where=env!=test&from=2026-03-01", now+"query="+call+" / on () group_left () (sum("+call+") > 0)")
+	f(
+		"a",
+		byTag+"&window=1mo",
+		`divide the first by the second, or if it is no counter, write "count" there for "increase"`,
+	)
 }

@@ -2,10 +2,8 @@ package aggregate
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -45,8 +43,8 @@ func (req *Request) Whole() metric.Matchers {
 }
 
 // ShareOfCounterError returns the error for a request that SharesSeries or has ShareOfSum, given the evidence
-// DeclaredCounter, HasDeltas or GrowsLikeCounter.
-func (req *Request) ShareOfCounterError(evidence CounterEvidence) error {
+// DeclaredCounter, HasDeltas or GrowsLikeCounter. Its advice covers the windows of the request's result.
+func (req *Request) ShareOfCounterError(evidence CounterEvidence, result *Result) error {
 	share, plain, mistake := ShareOfSum, Sum, "add up its running totals"
 	if req.SharesSeries() {
 		share, plain, mistake = ShareOfCount, Count, "count its samples, and not what they count"
@@ -54,32 +52,46 @@ func (req *Request) ShareOfCounterError(evidence CounterEvidence) error {
 	if req.hasShareByTag() {
 		share = Share
 	}
-	finding, advice := "is a counter", "divide its increases in PromQL"
+	finding, alternative := "is a counter", ""
 	if evidence == HasDeltas {
 		finding = "has deltas"
 	}
 	if evidence == GrowsLikeCounter {
 		finding = "grows like a counter"
-		advice += fmt.Sprintf(", or if it is no counter, write %q there for %q", plain, Increase)
+		alternative = fmt.Sprintf(", or if it is no counter, write %q there for %q", plain, Increase)
 	}
-	query := req.quotientOfIncreases()
-	return fault.Newf(fault.Invalid, CodeShareOfCounter, "%s %s, so %s would %s; %s: %s",
-		req.Query.metric, finding, share, mistake, advice, fault.Shorten(query)).WithDetail(DetailQuery, query)
+	problem := fmt.Sprintf("%s %s, so %s would %s", req.Query.metric, finding, share, mistake)
+	times, fitsPromQL := promQLTimesOf(req, result)
+	if !fitsPromQL {
+		quotient := "for all groups, and divide each by their total"
+		if req.hasShareByTag() {
+			quotient = "with and without the condition, and divide the first by the second"
+		}
+		return fault.Newf(fault.Invalid, CodeShareOfCounter, "%s; request the aggregation %q %s%s",
+			problem, Increase, quotient, alternative)
+	}
+	query := req.quotientOfIncreases(times.rangeText)
+	err := fault.Newf(fault.Invalid, CodeShareOfCounter, "%s; divide its increases in PromQL%s: %s",
+		problem, alternative, times.instruction(fault.Shorten(query))).WithDetail(DetailQuery, query)
+	for _, p := range times.parameters {
+		err = err.WithDetail(p.name, p.value)
+	}
+	return err
 }
 
 // quotientOfIncreases returns the share in PromQL. As in Share, a group without a series in the part has 0, and a
 // whole that has not grown has no value. The increase of deltas is their sum.
-func (req *Request) quotientOfIncreases() string {
-	part := req.increaseCall(req.conditionTexts())
+func (req *Request) quotientOfIncreases(rangeText string) string {
+	part := req.increaseCall(rangeText, req.conditionTexts())
 	if !req.hasShareByTag() {
 		return fmt.Sprintf("%[1]s / on () group_left () (sum(%[1]s) > 0)", part)
 	}
-	return fmt.Sprintf("(%s or 0 * %[2]s) / (%[2]s > 0)", part, req.increaseCall(nil))
+	return fmt.Sprintf("(%s or 0 * %[2]s) / (%[2]s > 0)", part, req.increaseCall(rangeText, nil))
 }
 
-func (req *Request) increaseCall(conditions []string) string {
+func (req *Request) increaseCall(rangeText string, conditions []string) string {
 	selector := metric.Selector{Metric: req.Query.metric, Matchers: req.Selection}
-	arguments := []string{selector.ShortString() + req.rangeText(), strconv.Quote(Increase.String())}
+	arguments := []string{selector.ShortString() + rangeText, strconv.Quote(Increase.String())}
 	if len(req.Query.groupBy) > 0 {
 		arguments = append(arguments, strconv.Quote("group_by="+strings.Join(req.Query.groupBy, ",")))
 	}
@@ -104,34 +116,4 @@ func (req *Request) conditionTexts() (texts []string) {
 		texts = append(texts, "value"+where.op.String()+strconv.FormatFloat(where.value, 'g', -1, 64))
 	}
 	return texts
-}
-
-type rangeUnit struct {
-	suffix  string
-	seconds int64
-}
-
-var rangeUnits = []rangeUnit{{"d", 86400}, {"h", 3600}, {"m", 60}, {"s", 1}}
-
-// rangeText returns the range of PromQL that is as long as a window of the request, or else as its range. Without
-// either it returns the usual range of an alert.
-func (req *Request) rangeText() string {
-	if req.PromQLRange != "" {
-		return req.PromQLRange
-	}
-	const secondsDefault = int64(5 * time.Minute / time.Second)
-	micros := req.Query.window.Width()
-	if micros == 0 && !req.beginsWithSamples() {
-		to := req.Query.span.To()
-		if to == metric.TimestampMax {
-			to = req.Now
-		}
-		micros = int64(to - req.Query.span.From())
-	}
-	seconds := secondsDefault
-	if micros > 0 {
-		seconds = (micros + microsPerSecond - 1) / microsPerSecond
-	}
-	unit := rangeUnits[slices.IndexFunc(rangeUnits, func(u rangeUnit) bool { return seconds%u.seconds == 0 })]
-	return fmt.Sprintf("[%d%s]", seconds/unit.seconds, unit.suffix)
 }

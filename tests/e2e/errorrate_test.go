@@ -111,30 +111,68 @@ func (e *errorRates) checkPromQL(kind webshop.Kind) {
 func (e *errorRates) checkCommand(kind webshop.Kind) {
 	e.t.Helper()
 	const layout = "2006-01-02T15:04:05.000Z07:00"
-	run := func(line string) (string, error) {
-		cmd := exec.CommandContext(e.t.Context(), "/bin/sh", "-c", `raftmetrics() { "$BINARY" "$@"; }; `+line+" -o csv")
-		binary, _ := filepath.Abs(nodetest.Binary())
-		cmd.Env = []string{"BINARY=" + binary, "RAFTMETRICS_SERVER=" + e.client.URL(), "AUTH_TOKEN=" + node.Token}
-		out, err := cmd.CombinedOutput()
-		return strings.TrimSpace(string(out)), err
-	}
 	line := fmt.Sprintf("raftmetrics query %s --agg share --where 'status=~5..' --by endpoint --from %s --to %s",
 		kind, e.from.Format(layout), e.until.Add(-time.Millisecond).Format(layout))
-	out, err := run(line)
-	if kind != webshop.Events {
-		_, line, _ = strings.Cut(out, "\n")
-		line, _, _ = strings.Cut(line, "\n")
-		out, err = run(line)
-	}
-	if err != nil {
-		e.t.Fatalf("%s: %v: %s", line, err, out)
-	}
+	out := runAsAdvised(e.t, e.client, line)
 	got := map[string]float64{}
 	for _, row := range strings.Split(out, "\n")[1:] {
 		endpoint, value, _ := strings.Cut(row, ",")
 		got[endpoint], _ = strconv.ParseFloat(value, 64)
 	}
 	e.compare(line, got)
+}
+
+// runAsAdvised runs a command line, and then the command that its error prints, if it fails. It returns the CSV.
+func runAsAdvised(t *testing.T, c *node.Client, line string) string {
+	t.Helper()
+	run := func(line string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", `raftmetrics() { "$BINARY" "$@"; }; `+line+" -o csv")
+		binary, _ := filepath.Abs(nodetest.Binary())
+		cmd.Env = []string{"BINARY=" + binary, "RAFTMETRICS_SERVER=" + c.URL(), "AUTH_TOKEN=" + node.Token}
+		out, err := cmd.CombinedOutput()
+		return strings.TrimSpace(string(out)), err
+	}
+	out, err := run(line)
+	if _, advice, isAdvised := strings.Cut(out, "\n  "); err != nil && isAdvised {
+		line, _, _ = strings.Cut(advice, "\n")
+		out, err = run(line)
+	}
+	if err != nil {
+		t.Fatalf("%s: %v: %s", line, err, out)
+	}
+	return out
+}
+
+// TestAdvisedErrorRateCoversTheSameDays has 1,000 requests an hour, of which 10 fail on 1 May, 20 on the next day, and
+// so on. The counters are read at half past each hour, and begin at 0.
+func TestAdvisedErrorRateCoversTheSameDays(t *testing.T) {
+	t.Parallel()
+	c := connect(t, start(t, t.TempDir(), "SHARDS=1"))
+	first := time.Date(2025, time.April, 30, 23, 30, 0, 0, time.UTC)
+	var lines []string
+	for hour, failed := 0, 0; hour <= 4*24; hour++ {
+		at := first.Add(time.Duration(hour) * time.Hour)
+		if hour > 0 {
+			failed += 10 * at.Day()
+		}
+		lines = append(lines, fmt.Sprintf("requests,status=500 value=%d %d", failed, at.Unix()),
+			fmt.Sprintf("requests,status=200 value=%d %d", 1000*hour-failed, at.Unix()))
+	}
+	do(t, c, http.StatusNoContent, http.MethodPost, "/write?precision=s", strings.Join(lines, "\n"))
+	f := func(flags string, want ...string) {
+		t.Helper()
+		out := runAsAdvised(t, c, "raftmetrics query requests --agg share --where status=500 "+flags)
+		if _, got, _ := strings.Cut(out, "\n"); got != strings.Join(want, "\n") {
+			t.Errorf("the advice for %q gives\n%s\nwant %q", flags, out, want)
+		}
+	}
+	f("", "0.025")
+	f("--to 2025-05-02", "0.015")
+	f("--from 2025-05-02 --to 2025-05-03", "0.025")
+	f("--from 2025-05-03", "0.035")
+	f("--window 1mo --from 2025-05-01", "0.025")
+	f("--window 1d --from 2025-05-02 --to 2025-05-03", "2025-05-02T23:59:59.999Z,0.02", "2025-05-03T23:59:59.999Z,0.03")
+	f("--window 1d --to 2025-05-02", "2025-05-01T23:59:59.999Z,0.01", "2025-05-02T23:59:59.999Z,0.02")
 }
 
 func (e *errorRates) saveRule(kind webshop.Kind) {

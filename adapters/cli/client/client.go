@@ -249,8 +249,9 @@ func faultOf(resp *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBytesMax)) // a partial body is still useful
 	type report struct {
 		Code, Message, Scope string
-		Query                string
-		Samples              json.RawMessage // a count, or the positions of rejected samples
+		// These are the PromQL that an error advises, and its times.
+		Query, Time, Start, End, Step string
+		Samples                       json.RawMessage // a count, or the positions of rejected samples
 	}
 	var response struct {
 		Error     json.RawMessage
@@ -275,8 +276,16 @@ func faultOf(resp *http.Response) error {
 	if found.Scope != "" {
 		e = e.WithDetail(detailScope, found.Scope)
 	}
-	if found.Query != "" {
-		e = e.WithDetail(aggregate.DetailQuery, found.Query)
+	for _, detail := range [][2]string{
+		{aggregate.DetailQuery, found.Query},
+		{aggregate.DetailTime, found.Time},
+		{aggregate.DetailStart, found.Start},
+		{aggregate.DetailEnd, found.End},
+		{aggregate.DetailStep, found.Step},
+	} {
+		if name, value := detail[0], detail[1]; value != "" {
+			e = e.WithDetail(name, value)
+		}
 	}
 	if samples, err := strconv.ParseInt(string(found.Samples), 10, 64); err == nil && samples > 0 {
 		e = e.WithDetail(DetailSamples, samples)

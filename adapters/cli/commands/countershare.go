@@ -7,36 +7,37 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
+// promQLFlags has the flag of `raftmetrics promql` for each detail of an error that gives the times of its query.
+var promQLFlags = map[string]string{
+	aggregate.DetailTime:  "--time",
+	aggregate.DetailStart: "--from",
+	aggregate.DetailEnd:   "--to",
+	aggregate.DetailStep:  "--step",
+}
+
 // withQuotientCommand replaces the PromQL in an error about the share of a counter by the command that runs it.
 func (s *session) withQuotientCommand(err error) error {
 	e := fault.From(err)
 	if e == nil || e.Code() != aggregate.CodeShareOfCounter {
 		return err
 	}
-	advice, _, _ := strings.Cut(e.Message(), ": ")
+	var query string
+	var flags []string
 	for _, d := range e.Details() {
-		if query, ok := d.Value.(string); ok && d.Name == aggregate.DetailQuery {
-			words := append([]string{"raftmetrics promql", shellWord(query)}, s.timeFlagsForPromQL()...)
-			return e.WithKindAndMessage(e.Kind(), advice+":\n  "+strings.Join(words, " "))
+		text, _ := d.Value.(string)
+		if d.Name == aggregate.DetailQuery {
+			query = text
+		} else if flag, isTime := promQLFlags[d.Name]; isTime {
+			flags = append(flags, flag+"="+quoteIfNeeded(text))
 		}
 	}
-	return err
-}
-
-// timeFlagsForPromQL returns the flags with which `raftmetrics promql` covers the range of `raftmetrics query`.
-func (s *session) timeFlagsForPromQL() (words []string) {
-	add := func(name, own string) {
-		if s.isSet(own) {
-			words = append(words, "--"+name+"="+quoteIfNeeded(s.cmd.Flags().Lookup(own).Value.String()))
-		}
+	if query == "" {
+		return err
 	}
-	if s.isSet("window") && s.isSet("from") {
-		add("from", "from")
-		add("to", "to")
-		add("step", "window")
-	} else {
-		add("time", "to")
+	if s.isSet("timezone") {
+		flags = append(flags, "--timezone="+quoteIfNeeded(s.cmd.Flags().Lookup("timezone").Value.String()))
 	}
-	add("timezone", "timezone")
-	return words
+	advice, _, _ := strings.Cut(e.Message(), ": ")
+	return e.WithKindAndMessage(e.Kind(),
+		advice+":\n  raftmetrics promql "+shellWord(query)+" "+strings.Join(flags, " "))
 }
