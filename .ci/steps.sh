@@ -132,6 +132,25 @@ chosen() {
 # Kubernetes client.
 race_flags=(-race '-gcflags=k8s.io/...=-dwarf=false -N -l')
 
+# Under the race detector, -short shortens tests but skips no slow ones.
+race_test() { go_test -short "${race_flags[@]}" -p 3 -timeout 30m "$@"; }
+
+# The race detector makes code ten times slower, so it gets only the packages whose code or tests start goroutines or
+# synchronize, in any folder but tests, whose suites run the program in other processes.
+concurrent_packages() {
+	local signs='^[[:space:]]*go [[:alpha:]]|\.Go[^[:alnum:]]|"sync(/atomic)?"|AfterFunc'
+	signs+='|httptest\.New[[:alpha:]]*Server|contract\.Run'
+	grep -rlE --include='*.go' "$signs" . | xargs dirname | sort -u | grep -v '^\./tests/'
+}
+
+# large_concurrent_packages lists those whose tests link Prometheus' config, Arrow or Alertmanager. These libraries more
+# than double the build for the race detector, so .ci/long tests those packages, and .ci/run the others.
+large_concurrent_packages() {
+	go list -test -f '{{.Dir}} {{join .Deps " "}} ' $(concurrent_packages) |
+		grep -E ' github\.com/(prometheus/prometheus/config |apache/arrow-go/|prometheus/alertmanager/)' |
+		cut -d ' ' -f 1 | sed "s|^$PWD|.|" | sort -u
+}
+
 # with_release NAME COMMAND... is a step that needs bin/released, the last release.
 with_release() {
 	if git cat-file -e "$(cat tests/cluster/release)^{commit}" 2>/dev/null; then
