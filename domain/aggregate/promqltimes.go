@@ -3,6 +3,7 @@ package aggregate
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
@@ -85,11 +86,11 @@ func (t promQLTimes) instruction(query string) string {
 	if t.path == "" {
 		return query
 	}
-	text := "call " + t.path + " with "
-	for _, p := range t.parameters {
-		text += p.name + "=" + p.value + ", "
+	pairs := make([]string, len(t.parameters))
+	for i, p := range t.parameters {
+		pairs[i] = p.name + "=" + p.value
 	}
-	return text + "query=" + query
+	return fmt.Sprintf("call %s with %s, query=%s", t.path, strings.Join(pairs, ", "), query)
 }
 
 func promQLTime(t metric.Timestamp) string { return t.MillisecondStart().String() }
