@@ -156,11 +156,21 @@ func (c *Cursor) read(
 		return page, []part{rest}, nil
 	}
 	if p.estimated {
-		const growthMax, scaleMax = 16, 1 << 20
-		growth := min(size.Samples/2/(result.Len()+1), size.Series/(len(found)+1), growthMax)
-		c.scale = min(c.scale*max(1, growth), scaleMax)
+		c.grow(size, result.Len(), len(found))
 	}
 	return found, nil, nil
+}
+
+// grow raises the scale after a planned page that had so many samples and series. An empty page raises it the most,
+// however small its size: storage may count series that the matchers do not select, and a reader of one sample would
+// otherwise need a read for each of their samples.
+func (c *Cursor) grow(size Size, samples, series int) {
+	const growthMax, scaleMax = 16, 1 << 30
+	growth := growthMax
+	if samples > 0 {
+		growth = min(size.Samples/2/(samples+1), size.Series/(series+1), growthMax)
+	}
+	c.scale = min(c.scale*max(1, growth), scaleMax)
 }
 
 func (c *Cursor) selectorOf(p part) rawdata.Selector {

@@ -142,3 +142,59 @@ func TestPagesHaveEachSampleOnce(t *testing.T) {
 		}
 	})
 }
+
+// overestimating plans pages as if the selector had a sample in each millisecond, as a shard does whose ended series
+// have that many.
+type overestimating struct {
+	*memory.Store
+	reads int
+}
+
+func (s *overestimating) Read(ctx context.Context, _ reads.Target, op reads.Op) (reads.Result, error) {
+	const readsMax = 100
+	s.reads++
+	if s.reads > readsMax {
+		return nil, fmt.Errorf("more than %d reads", readsMax)
+	}
+	switch op := op.(type) {
+	case reads.PlanPage:
+		width := min(metric.Timestamp(op.Samples), metric.TimestampMax/metric.Millisecond) * metric.Millisecond
+		return rawdata.PagePlan{End: op.Range.From() + width}, nil
+	case reads.Samples:
+		return s.ReadSamples(ctx, []shard.ID{0}, op.Query)
+	}
+	return nil, fmt.Errorf("unexpected read %T", op)
+}
+
+func TestSmallPagesSkipEmptyTimeInFewReads(t *testing.T) {
+	name, _ := metric.New("m")
+	from, to := metric.Timestamp(0), 45*24*3_600_000*metric.Millisecond
+	weeks, _ := calendar.NewTimeRange(&from, &to)
+	f := func(samples int, times ...int64) {
+		t.Helper()
+		s := &overestimating{Store: memory.New(memory.Options{})}
+		_, err := s.Open(t.Context(), 0)
+		if n := len(times); err == nil && n > 0 {
+			err = s.Append(t.Context(), 0, outbound.Columns{
+				Keys: []string{"m"}, Series: make([]uint32, n), Timestamps: times, Values: make([]float64, n),
+			})
+		}
+		var got []int64
+		c := cursor.New(s, reads.Target{}, rawdata.Selector{Metric: name, Range: weeks}, rawdata.ByMillisecond)
+		for err == nil && c.More() {
+			var page []rawdata.Series
+			page, err = c.Next(t.Context(), cursor.Size{Samples: samples, Series: 256}, nil)
+			for _, series := range page {
+				got = append(got, series.Run().Times...)
+			}
+		}
+		if err != nil || !slices.Equal(got, times) {
+			t.Errorf("pages of %d: got %v, %v, want %v", samples, got, err, times)
+		}
+	}
+	for _, samples := range []int{1, 2, 3, 10, 256} {
+		f(samples)
+		f(samples, int64(to)-1)
+		f(samples, int64(to)/2, int64(to)/2+1e6, int64(to)-1)
+	}
+}
