@@ -84,6 +84,17 @@ func New(server Server) *Client {
 	return c
 }
 
+// NewPrometheus is New for the URL of a Prometheus, which the user has given in field.
+func NewPrometheus(field string, server Server) (*Client, error) {
+	if !strings.Contains(server.URL, "://") {
+		server.URL = "http://" + server.URL
+	}
+	if u, err := url.Parse(server.URL); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+		return nil, fault.Field(field, "is no URL", "that of Prometheus, such as http://localhost:9090")
+	}
+	return New(server), nil
+}
+
 // URL returns the server's base URL, without a trailing slash.
 func (c *Client) URL() string { return strings.TrimSuffix(c.server.URL, "/") }
 

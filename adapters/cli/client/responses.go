@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,9 @@ import (
 	"math"
 	"net/http"
 	"time"
+
+	"github.com/raftmetrics/raftmetrics/domain/calendar"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 // DecodeInto decodes a response into value, unless it is empty.
@@ -35,4 +39,23 @@ func (c *Client) Now(ctx context.Context) (time.Time, error) {
 func MillisOf(point [2]any) int64 {
 	seconds, _ := point[0].(float64)
 	return int64(math.Round(seconds * 1000))
+}
+
+// ParseTime parses the value of a time flag the way the server parses its parameters. A nil zone is UTC.
+func (c *Client) ParseTime(
+	ctx context.Context, flag, value string, zone *time.Location,
+) (at metric.Timestamp, err error) {
+	var now time.Time
+	if calendar.IsRelativeTime(value) {
+		if now, err = c.Now(ctx); err != nil {
+			return 0, err
+		}
+	}
+	return calendar.ParseTimeIn("--"+flag, value, now, flag == "to", calendar.NewZone(cmp.Or(zone, time.UTC)))
+}
+
+// FetchJSON sends a request and decodes the response.
+func FetchJSON[T any](ctx context.Context, c *Client, r Request) (response T, err error) {
+	_, err = c.Do(ctx, r, DecodeInto(&response))
+	return response, err
 }

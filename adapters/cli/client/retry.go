@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -62,4 +63,10 @@ func Pause(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// IsArchiveFailure reports whether a read has failed in the archive or its store.
+func IsArchiveFailure(err error) bool {
+	code := fault.From(err).Code()
+	return code == "object_store" || strings.HasPrefix(code, "archive_")
 }

@@ -142,7 +142,7 @@ func runAlerts(ctx context.Context, s *session) error {
 	s.warn(response.Warnings)
 	switch {
 	case firing > 0:
-		return cli.FoundError(pluralOf(firing, "alert fires", "alerts fire"))
+		return cli.FoundError(show.PluralOf(firing, "alert fires", "alerts fire"))
 	case len(response.Warnings) > 0:
 		return fault.New(fault.Unavailable, "alerts_unseen",
 			"no alert is known to fire, but some nodes did not respond")

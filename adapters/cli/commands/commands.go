@@ -1,4 +1,4 @@
-// Package commands implements the client commands, such as query, import and status, which call a server's HTTP API.
+// Package commands implements the client commands, such as query, export and status, which call a server's HTTP API.
 //
 // All returns them as cobra commands; bootstrap adds those that need no server. A command runs with a session, which
 // holds its arguments, its streams and a client for the selected server. Most commands pass a client.Request to
@@ -8,7 +8,8 @@
 // run make reference. A new route needs a row in client/shapes.go. Tests run it against a fake server; see
 // commands_test.go.
 //
-// Package cli builds the root command, client sends requests, and show renders tables and charts.
+// Package cli builds the root command, client sends requests, and show renders tables and charts. Package
+// importer has the command import.
 package commands
 
 import (
@@ -25,7 +26,9 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/history"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/importer"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -40,15 +43,13 @@ type Connector func(cli.ConnectionFlags) (client.Server, error)
 
 // All returns the commands. alerts is the rule file with the alerts about the cluster itself.
 func All(
-	connect Connector, parseRules RuleParser, newUploader UploaderFactory, newResolver history.ResolverFactory,
-	alerts []byte,
+	connect Connector, parseRules RuleParser, newUploader importer.UploaderFactory,
+	newResolver history.ResolverFactory, alerts []byte,
 ) []*cobra.Command {
-	c := &factory{
-		connect: connect, parseRules: parseRules, newUploader: newUploader, newResolver: newResolver, alerts: alerts,
-	}
+	c := &factory{connect: connect, parseRules: parseRules, alerts: alerts}
 	data := []*cobra.Command{
-		c.query(), c.promql(), c.sql(), c.write(), c.list(), c.importCommand(), c.export(), c.remove(),
-		c.dashboards(), c.demo(), c.prove(),
+		c.query(), c.promql(), c.sql(), c.write(), c.list(), importer.Command(connect, newUploader, newResolver),
+		c.export(), c.remove(), c.dashboards(), c.demo(), c.prove(),
 	}
 	cluster := []*cobra.Command{
 		c.status(),
@@ -92,12 +93,10 @@ func withList(build func() *cobra.Command) *cobra.Command {
 
 // factory builds the commands and holds their dependencies.
 type factory struct {
-	connect     Connector
-	parseRules  RuleParser
-	newUploader UploaderFactory
-	newResolver history.ResolverFactory
-	alerts      []byte
-	flags       sharedFlags
+	connect    Connector
+	parseRules RuleParser
+	alerts     []byte
+	flags      sharedFlags
 }
 
 // sharedFlags holds the flags that several commands have. They can share the variables because only one command runs.
@@ -139,7 +138,7 @@ func (c *factory) withSession(cmd *cobra.Command, args []string, run runFunc) er
 	}
 	s := c.newSession(cmd, args, client.New(server))
 	defer s.Close()
-	if s.zone, err = zoneOf("--timezone", c.flags.zone); err != nil {
+	if s.zone, err = cli.ParseZone("--timezone", c.flags.zone); err != nil {
 		return err
 	}
 	return run(cmd.Context(), s)
@@ -169,6 +168,11 @@ const (
 	formatTable = "table"
 	formatJSON  = "json"
 	formatCSV   = "csv"
+
+	formatNDJSON  = samplefile.FormatJSON
+	formatParquet = samplefile.FormatParquet
+	formatNative  = samplefile.FormatNative
+	formatArrow   = "arrow"
 )
 
 // outputFormat returns the selected output format.
@@ -224,8 +228,7 @@ func (s *session) print(text []byte, table func() *show.Table) error {
 
 // fetchJSON sends a request and decodes the response.
 func fetchJSON[T any](ctx context.Context, s *session, r client.Request) (response T, err error) {
-	_, err = s.Do(ctx, r, client.DecodeInto(&response))
-	return response, err
+	return client.FetchJSON[T](ctx, s.Client, r)
 }
 
 // completionTimeout bounds the wait for the server during shell completion.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -21,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
+	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -696,4 +698,11 @@ func TestMissingNames(t *testing.T) {
 	if code, _, errs := f.run("query", "temperature"); code != 1 || !strings.Contains(errs, "no such metric") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
+}
+
+func parseRules(file string, text []byte) ([]rule.Group, error) {
+	if bytes.HasPrefix(text, []byte("wrong")) {
+		return nil, errors.New(file + ": line 1 is wrong")
+	}
+	return []rule.Group{{Name: "g", Rules: []rule.Rule{{}, {}, {Alert: "Slow", Expression: string(text)}}}}, nil
 }

@@ -3,8 +3,6 @@ package commands
 import (
 	"context"
 	"encoding/json"
-	"net/url"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -41,7 +39,7 @@ func (o *compareOptions) run(ctx context.Context, s *session) error {
 	if !(o.tolerance >= 0 && o.tolerance < 1) {
 		return fault.Field("--tolerance", "is out of range", "a fraction below 1, such as 0.05")
 	}
-	prometheus, err := newPrometheusClient("the argument", client.Server{URL: s.args[0], Token: o.token})
+	prometheus, err := client.NewPrometheus("the argument", client.Server{URL: s.args[0], Token: o.token})
 	if err != nil {
 		return err
 	}
@@ -66,17 +64,6 @@ func (o *compareOptions) run(ctx context.Context, s *session) error {
 	}
 	s.notef("no unexpected differences")
 	return nil
-}
-
-// newPrometheusClient validates the URL that a flag or argument gives.
-func newPrometheusClient(field string, server client.Server) (*client.Client, error) {
-	if !strings.Contains(server.URL, "://") {
-		server.URL = "http://" + server.URL
-	}
-	if u, err := url.Parse(server.URL); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, fault.Field(field, "is no URL", "that of Prometheus, such as http://localhost:9090")
-	}
-	return client.New(server), nil
 }
 
 func differenceTable(report compare.Report) *show.Table {

@@ -3,6 +3,7 @@ package commands
 import (
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
@@ -28,16 +29,16 @@ func (s *session) withQuotientCommand(err error) error {
 		if d.Name == aggregate.DetailQuery {
 			query = text
 		} else if flag, isTime := promQLFlags[d.Name]; isTime {
-			flags = append(flags, flag+"="+quoteIfNeeded(text))
+			flags = append(flags, flag+"="+show.QuoteIfNeeded(text))
 		}
 	}
 	if query == "" {
 		return err
 	}
 	if s.isSet("timezone") {
-		flags = append(flags, "--timezone="+quoteIfNeeded(s.cmd.Flags().Lookup("timezone").Value.String()))
+		flags = append(flags, "--timezone="+show.QuoteIfNeeded(s.cmd.Flags().Lookup("timezone").Value.String()))
 	}
 	advice, _, _ := strings.Cut(e.Message(), ": ")
 	return e.WithKindAndMessage(e.Kind(),
-		advice+":\n  raftmetrics promql "+shellWord(query)+" "+strings.Join(flags, " "))
+		advice+":\n  raftmetrics promql "+show.ShellWord(query)+" "+strings.Join(flags, " "))
 }

@@ -55,12 +55,12 @@ func (o *demoOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	var closed closedDays
+	var closed client.ClosedDays
 	stored, err := s.loadDemo(ctx, series, now.Truncate(time.Minute), &closed)
 	if err != nil {
 		return err
 	}
-	if err := closed.err(); err != nil {
+	if err := closed.Err(); err != nil {
 		if !o.live {
 			return cmp.Or(s.outf("Stored %s.", plural(stored, "sample")), err)
 		}
@@ -119,7 +119,7 @@ func (s *session) deleteDemoMetrics(ctx context.Context, names []string, series 
 		if !slices.ContainsFunc(series, func(one demodata.Series) bool { return one.Metric == name }) {
 			continue
 		}
-		if _, err := s.sendDeletion(ctx, metricDeletion(name, nil), 0); err != nil {
+		if _, err := s.sendDeletion(ctx, client.MetricDeletion(name, nil), 0); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (s *session) deleteDemoMetrics(ctx context.Context, names []string, series 
 
 // loadDemo stores all series, shifted to end at the same time. It skips batches that are outside the retention.
 func (s *session) loadDemo(
-	ctx context.Context, series []demodata.Series, end time.Time, closed *closedDays,
+	ctx context.Context, series []demodata.Series, end time.Time, closed *client.ClosedDays,
 ) (stored int, err error) {
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
@@ -142,8 +142,8 @@ func (s *session) loadDemo(
 			for i, point := range points {
 				batch[i] = demoSample(one, point.Value, point.At.Add(shift))
 			}
-			for again := true; again; again = closed.learn(err) {
-				for len(points) > 0 && closed.skip(metric.Timestamp(points[0].At.Add(shift).UnixMicro())) {
+			for again := true; again; again = closed.Learn(err) {
+				for len(points) > 0 && closed.Skip(metric.Timestamp(points[0].At.Add(shift).UnixMicro())) {
 					points, batch = points[1:], batch[1:]
 				}
 				err = s.store(ctx, batch)

@@ -119,7 +119,7 @@ func (o *exportOptions) run(ctx context.Context, s *session) (err error) {
 	for _, name := range names {
 		p.Step("export %s", name)
 		query.Set("metric", name)
-		if err := s.copySamples(ctx, withLiteralTags(query), p, samples, omitted); err != nil {
+		if err := s.copySamples(ctx, client.WithLiteralTags(query), p, samples, omitted); err != nil {
 			return err
 		}
 	}

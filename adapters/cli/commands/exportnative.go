@@ -34,7 +34,7 @@ func (s *session) exportNative(
 		if i >= len(names) && len(s.args) > 0 {
 			selection.Set("tag."+metric.AboutTag, s.args[0])
 		}
-		if err := s.copyRecords(ctx, withLiteralTags(selection), p, out); err != nil {
+		if err := s.copyRecords(ctx, client.WithLiteralTags(selection), p, out); err != nil {
 			return fmt.Errorf("export %s: %w", name, err)
 		}
 	}
@@ -44,7 +44,7 @@ func (s *session) exportNative(
 
 func (s *session) copyRecords(ctx context.Context, query url.Values, p *cli.Progress, out *bufio.Writer) error {
 	return s.EachPage(ctx, query, nativePageValues, func(page client.Page) error {
-		return eachRecord(p.Reader(page.Body), func(record rawdata.Run) error {
+		return client.EachRecord(p.Reader(page.Body), func(record rawdata.Run) error {
 			_, err := out.Write(native.Append(out.AvailableBuffer(), record))
 			return err
 		})

@@ -153,7 +153,7 @@ func (e *openMetricsExport) fetchRange(ctx context.Context, name string, from, t
 	query := maps.Clone(e.tags)
 	query.Set("from", time.UnixMilli(from).UTC().Format(time.RFC3339Nano))
 	query.Set("to", time.UnixMilli(to).UTC().Format(time.RFC3339Nano))
-	count, err := e.countSamples(ctx, name, query)
+	count, err := e.CountSamples(ctx, name, query)
 	if err != nil && fault.KindOf(err) != fault.NotFound {
 		return nil, err
 	}

@@ -92,35 +92,6 @@ func patternAfter(name string) string {
 	return pattern + ".+" + end
 }
 
-// tagsOf returns a metric's tag keys, if the metric exists. If the archive fails or is slow, the shards' days count.
-func (s *session) tagsOf(ctx context.Context, name string) (keys []string, stored bool) {
-	brief, cancel := context.WithTimeout(ctx, previewWait)
-	defer cancel()
-	keys, stored, err := s.tagsFrom(brief, name, "")
-	if err == nil || (brief.Err() == nil && !isArchiveFailure(err)) {
-		return keys, stored // a command that needs the server reports its absence later
-	}
-	status, _ := fetchJSON[archiveResponse](ctx, s, client.Request{Path: archivePath}) // or else all time again
-	if keys, stored, err = s.tagsFrom(ctx, name, status.DroppedBefore); err != nil {
-		s.warn([]string{"the stored tags of " + name + " are unknown, so only the file decides which columns are tags"})
-	}
-	return keys, stored
-}
-
-func isArchiveFailure(err error) bool {
-	code := fault.From(err).Code()
-	return code == "object_store" || strings.HasPrefix(code, "archive_")
-}
-
-func (s *session) tagsFrom(ctx context.Context, name, from string) (keys []string, stored bool, err error) {
-	found, err := s.listFrom(ctx, url.Values{"metric": {name}, "limit": {"1"}}, from)
-	if err != nil || len(found.Series) == 0 {
-		return nil, false, err
-	}
-	found, err = s.listFrom(ctx, url.Values{"list": {"tag_keys"}, "metric": {name}}, from)
-	return found.TagKeys, err == nil, err
-}
-
 // completeTagKeys completes tag keys, restricted to the metric in the first argument if there is one.
 func (c *factory) completeTagKeys() cobra.CompletionFunc {
 	return c.completeFromServer(func(ctx context.Context, s *session, _ string) ([]string, error) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
@@ -114,14 +115,14 @@ func (c clusterResponse) describeRemoval(node string) string {
 	}
 	left := min(replicas, others)
 	text := fmt.Sprintf("%s has %s. Without it there will be %s of each sample",
-		node, pluralOf(own, "replica", "replicas"), pluralOf(left, "replica", "replicas"))
+		node, show.PluralOf(own, "replica", "replicas"), show.PluralOf(left, "replica", "replicas"))
 	if left < replicas {
 		text += fmt.Sprintf(", not %d, because only %s can have any", replicas,
-			pluralOf(others, "other node", "other nodes"))
+			show.PluralOf(others, "other node", "other nodes"))
 	}
 	if spare := (left - 1) / 2; spare > 0 {
 		return text + fmt.Sprintf("; writes continue while at most %s.",
-			pluralOf(spare, "of their nodes fails", "of their nodes fail"))
+			show.PluralOf(spare, "of their nodes fails", "of their nodes fail"))
 	}
 	return text + "; writes stop when one of their nodes fails."
 }
@@ -171,12 +172,12 @@ func runNodeRemove(ctx context.Context, s *session, wait bool) error {
 			return s.outf("%s is removed; its process exits on its own, and its data directory can be deleted", node)
 		case !wait:
 			return s.outf("%s is being removed: it still has %s to move to other nodes; --wait waits for that",
-				node, pluralOf(left, "replica", "replicas"))
+				node, show.PluralOf(left, "replica", "replicas"))
 		default:
 			failures = 0
 		}
 		if left != last {
-			p.Step("%s has %s left", node, pluralOf(left, "replica", "replicas"))
+			p.Step("%s has %s left", node, show.PluralOf(left, "replica", "replicas"))
 			last = left
 		}
 		if err := client.Pause(ctx, removalPoll); err != nil {

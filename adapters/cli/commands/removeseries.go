@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
@@ -15,50 +14,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// deletionPreview is the server's response to the dry run of a deletion. The API of Prometheus puts it into Data.
-type deletionPreview struct {
-	Data      *deletionPreview
-	From, To  string
-	Selectors []struct {
-		Selector        string
-		Series, Samples int
-		Exact           bool
-		Metrics         []struct {
-			Name            string
-			Series, Samples int
-		}
-	}
-}
-
-// previewWait bounds the queries of a preview that may wait for the archive's store, which deletions do not need.
-const previewWait = 3 * time.Second
-
-// dryRun returns the preview of a deletion with one selector.
-func (s *session) dryRun(ctx context.Context, req client.Request) (*deletionPreview, error) {
-	req.Query = maps.Clone(req.Query)
-	req.Query.Set("dry_run", "true")
-	response, err := fetchJSON[deletionPreview](ctx, s, req)
-	if err != nil {
-		return nil, err
-	}
-	preview := cmp.Or(response.Data, &response)
-	if len(preview.Selectors) != 1 {
-		return nil, fault.New(fault.Internal, client.CodeBadResponse,
-			"the server's response is not the preview of a deletion")
-	}
-	return preview, nil
-}
-
 // countForDeletion counts the samples of a metric. The query rejects an unknown metric, and gives a lower bound where
 // the dry run is not allowed. Only the dry run counts native histograms, and works without the archive's store.
 func (s *session) countForDeletion(ctx context.Context, name string, times url.Values) (n int, exact bool, err error) {
-	brief, cancel := context.WithTimeout(ctx, previewWait)
+	brief, cancel := context.WithTimeout(ctx, client.PreviewWait)
 	defer cancel()
-	n, err = s.countSamples(brief, name, times)
+	n, err = s.CountSamples(brief, name, times)
 	if err != nil && fault.KindOf(err).IsPermanent() {
 		return 0, false, err
 	}
-	preview, errPreview := s.dryRun(ctx, metricDeletion(name, times))
+	preview, errPreview := s.PreviewDeletion(ctx, client.MetricDeletion(name, times))
 	if errPreview != nil && fault.From(errPreview).Code() == client.CodeBadResponse {
 		return 0, false, errPreview
 	}
@@ -86,7 +51,7 @@ func (s *session) removeSeries(ctx context.Context, times url.Values) error {
 	if err != nil {
 		return err
 	}
-	preview, err := s.dryRun(ctx, req)
+	preview, err := s.PreviewDeletion(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -130,7 +95,7 @@ func (s *session) seriesDeletion(times url.Values) (client.Request, error) {
 	}
 	if len(s.args) > 0 {
 		maps.Copy(tags, times)
-		return metricDeletion(s.args[0], tags), nil
+		return client.MetricDeletion(s.args[0], tags), nil
 	}
 	var list []metric.Matcher
 	for name, values := range tags {

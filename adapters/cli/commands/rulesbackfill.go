@@ -70,7 +70,7 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 	timeouts := backfillTimeouts
 	p := cli.NewProgress(s.stderr, -1)
 	defer p.End()
-	var closed closedDays
+	var closed client.ClosedDays
 	var skipped error
 	left := leftovers{}
 	var total backfillResponse
@@ -89,13 +89,13 @@ func (s *session) backfill(ctx context.Context, name, history string) error {
 			}
 			query.Set("overwrite", others)
 			continue
-		case closed.learn(err):
+		case closed.Learn(err):
 			from, err := s.parseTime(ctx, "history", "-"+history)
 			if err != nil {
 				return err
 			}
-			skipped = archive.ClosedError("not backfilled: the time", from, *closed.before)
-			query.Set("from", closed.before.String())
+			skipped = archive.ClosedError("not backfilled: the time", from, *closed.Before)
+			query.Set("from", closed.Before.String())
 			continue
 		case len(timeouts) > 1 && (fault.KindOf(err) == fault.Timeout || response.Next == query.Get("from")):
 			timeouts = timeouts[1:]

@@ -22,9 +22,9 @@ type leftovers map[string]leftover
 // add merges the leftovers of a later part of the backfill.
 func (l leftovers) add(later []leftover) {
 	for _, one := range later {
-		words := []string{shellWord(one.Record)}
+		words := []string{show.ShellWord(one.Record)}
 		for _, key := range slices.Sorted(maps.Keys(one.Tags)) {
-			words = append(words, "--tag", shellWord(key+"="+one.Tags[key]))
+			words = append(words, "--tag", show.ShellWord(key+"="+one.Tags[key]))
 		}
 		series := strings.Join(words, " ")
 		one.From = cmp.Or(l[series].From, one.From)
@@ -46,6 +46,3 @@ func (l leftovers) report(s *session) {
 			show.Plain(series), one.From, one.To, plural(one.Samples, "result"))
 	}
 }
-
-// shellWord quotes text for a POSIX shell.
-func shellWord(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -175,7 +175,7 @@ func (c clusterResponse) replicasOfEach() string {
 	if fewest < most {
 		return fmt.Sprintf("%d to %d replicas", fewest, most)
 	}
-	return pluralOf(most, "replica", "replicas")
+	return show.PluralOf(most, "replica", "replicas")
 }
 
 func (s *session) showStatus(h healthResponse, c clusterResponse) error {
@@ -265,11 +265,4 @@ func nodeTable(c clusterResponse) *show.Table {
 	return t
 }
 
-func plural(n int, one string) string { return pluralOf(n, one, one+"s") }
-
-func pluralOf(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, more)
-}
+func plural(n int, one string) string { return show.Plural(n, one) }

@@ -67,7 +67,7 @@ func runTargets(ctx context.Context, s *session) error {
 	}
 	switch {
 	case down > 0:
-		return cli.FoundError(pluralOf(down, "target is down", "targets are down"))
+		return cli.FoundError(show.PluralOf(down, "target is down", "targets are down"))
 	case len(response.Warnings) > 0:
 		return fault.New(fault.Unavailable, "targets_unseen",
 			"no target is known to be down, but some nodes did not respond")

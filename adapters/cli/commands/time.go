@@ -1,24 +1,15 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"net/url"
-	"time"
 
-	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// parseTime parses the value of a time flag the way the server parses its parameters.
-func (s *session) parseTime(ctx context.Context, flag, value string) (at metric.Timestamp, err error) {
-	var now time.Time
-	if calendar.IsRelativeTime(value) {
-		if now, err = s.Now(ctx); err != nil {
-			return 0, err
-		}
-	}
-	return calendar.ParseTimeIn("--"+flag, value, now, flag == "to", calendar.NewZone(cmp.Or(s.zone, time.UTC)))
+// parseTime parses the value of a time flag in the zone of --timezone.
+func (s *session) parseTime(ctx context.Context, flag, value string) (metric.Timestamp, error) {
+	return s.ParseTime(ctx, flag, value, s.zone)
 }
 
 // applyZone converts a query's from and to from --timezone to UTC, for a route that takes no zone.

@@ -151,7 +151,7 @@ func runRemove(ctx context.Context, s *session, id string) error {
 	name := s.args[0]
 	count, exact, err := s.countForDeletion(ctx, name, query)
 	if fault.KindOf(err) == fault.NotFound && s.flags.yes { // A detached archive may have the metric.
-		if _, err := s.sendDeletion(ctx, metricDeletion(name, query), 0); err != nil {
+		if _, err := s.sendDeletion(ctx, client.MetricDeletion(name, query), 0); err != nil {
 			return err
 		}
 		return s.outf("%s has no visible samples; the deletion applies to those in the archive", name)
@@ -163,7 +163,7 @@ func runRemove(ctx context.Context, s *session, id string) error {
 		return s.outf("%s has no samples in that range, %s; nothing was deleted", name, rangeText(query))
 	}
 	from, to := query.Get("from"), query.Get("to")
-	brief, cancel := context.WithTimeout(ctx, previewWait)
+	brief, cancel := context.WithTimeout(ctx, client.PreviewWait)
 	defer cancel()
 	if from == "" && exact {
 		from = s.oldest(brief, name, query)
@@ -176,7 +176,7 @@ func runRemove(ctx context.Context, s *session, id string) error {
 	if err := s.confirmDeletion(ctx, count, exact); err != nil {
 		return err
 	}
-	deleted, err := s.sendDeletion(ctx, metricDeletion(name, query), count)
+	deleted, err := s.sendDeletion(ctx, client.MetricDeletion(name, query), count)
 	if err != nil {
 		return err
 	}
@@ -190,21 +190,6 @@ func rangeText(query url.Values) string {
 		parts = append(parts, end+" "+query.Get(end))
 	}
 	return strings.Join(parts, " ")
-}
-
-// countSamples returns how many samples of a metric a query selects.
-func (s *session) countSamples(ctx context.Context, name string, query url.Values) (int, error) {
-	query = maps.Clone(query)
-	query.Set("metric", name)
-	query.Set("agg", "count")
-	response, err := fetchJSON[aggregateResponse](ctx, s, client.Request{Path: "/aggregate", Query: query})
-	if err != nil && fault.From(err).Code() == "native_histograms" { // It has no numbers.
-		return 0, nil
-	}
-	if count := response.Aggregations["count"]; count != nil {
-		return int(*count), err
-	}
-	return 0, err
 }
 
 // oldest describes the start of a range without from, with the time of its first sample if the server reports it.
@@ -266,11 +251,6 @@ func (s *session) confirm(ctx context.Context, prompt string) error {
 		return fault.New(fault.Canceled, "not_confirmed", "nothing was deleted")
 	}
 	return nil
-}
-
-// metricDeletion returns the request that deletes what a query selects of a metric.
-func metricDeletion(name string, query url.Values) client.Request {
-	return client.Request{Method: http.MethodDelete, Path: "/metrics/" + url.PathEscape(name), Query: query}
 }
 
 // sendDeletion sends a request that deletes samples, and describes how many if the server reports that. It reports

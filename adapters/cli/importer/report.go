@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"errors"
@@ -22,7 +22,7 @@ type importReport struct {
 	client.ImportResponse // the sum of all; with the first conflict and rejection
 
 	notes       samplefile.Notes
-	closed      closedDays
+	closed      client.ClosedDays
 	found       inbound.UploadReply
 	expired     samplefile.Skipped
 	annotations int // conflicts of exemplars and metadata
@@ -50,15 +50,15 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.notef("skipped %d of the exemplars and metadata, since the server has others at their times", r.annotations)
 	}
 	if skipped := r.notes.StringSeries; len(skipped) > 0 {
-		s.warn([]string{"skipped the series that have text instead of numbers: " +
-			show.Abbreviate(sortedKeys(skipped))})
+		s.warn("skipped the series that have text instead of numbers: " +
+			show.Abbreviate(sortedKeys(skipped)))
 	}
 	if c := r.notes.Comments; c.Count > 0 {
 		s.notef("skipped %s below the header, the first on %s; --no-comments imports rows that begin with #",
-			plural(c.Count, "comment"), lineOf(s, c.File, c.Line))
+			show.Plural(c.Count, "comment"), lineOf(s, c.File, c.Line))
 	}
 	if arrays := r.notes.Arrays; len(arrays) > 0 {
-		s.warn([]string{samplefile.SkippedArrays(arrays)})
+		s.warn(samplefile.SkippedArrays(arrays))
 	}
 	if h := r.notes.OnlyHeaders; h.Count > 0 {
 		s.notef(
@@ -67,11 +67,11 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		)
 	}
 	if r.Differing > 0 && !o.add { // They were stored after the check.
-		s.warn([]string{"the server has got other samples at the series and time of " + plural(r.Differing, "new row") +
-			" meanwhile, and both count; --replace corrects samples"})
+		s.warn("the server has got other samples at the series and time of " + show.Plural(r.Differing, "new row") +
+			" meanwhile, and both count; --replace corrects samples")
 	}
 	if o.replace && !o.move && r.Added > 0 {
-		s.notef("no stored sample has the series, time and ID of %s; such rows are added", plural(r.Added, "row"))
+		s.notef("no stored sample has the series, time and ID of %s; such rows are added", show.Plural(r.Added, "row"))
 	}
 	return s.printSummary(r.summary()+r.details(s, o), o.dryRun, r.err())
 }
@@ -82,21 +82,21 @@ func (s *session) printSummary(summary string, dryRun bool, unstored error) erro
 		return errors.Join(s.outf("stored %s", summary), unstored)
 	}
 	if unstored != nil {
-		s.warn([]string{"the import would report: " + unstored.Error()})
+		s.warn("the import would report: " + unstored.Error())
 	}
 	return s.outf("would store %s", summary)
 }
 
 // err names the samples that are not stored.
 func (r *importReport) err() error {
-	err := r.closed.err()
+	err := r.closed.Err()
 	if r.Conflict != "" {
 		err = errors.Join(err, fault.Newf(fault.Conflict, "import_conflict", "not stored: %s %s",
-			plural(r.Conflicts-r.annotations, "sample"), r.Conflict))
+			show.Plural(r.Conflicts-r.annotations, "sample"), r.Conflict))
 	}
 	if r.Rejection.Code != "" {
 		err = errors.Join(err, fault.Newf(fault.Unprocessable, r.Rejection.Code, "not stored: %s; first error: %s",
-			plural(r.Rejected, "sample"), r.Rejection.Message))
+			show.Plural(r.Rejected, "sample"), r.Rejection.Message))
 	}
 	return err
 }
@@ -113,17 +113,17 @@ func (c *clauses) add(count int, text string) {
 
 // counts begins a summary. metrics describes those of the input.
 func (r *importReport) counts(metrics string) clauses {
-	parts := clauses{plural(r.Samples, "sample")}
+	parts := clauses{show.Plural(r.Samples, "sample")}
 	if r.Stored() != r.Samples {
 		parts[0] = strconv.Itoa(r.Stored()) + " of " + parts[0]
 	}
 	if r.Samples > 0 {
 		parts[0] += " of " + metrics + " in " + r.SeriesCount()
 	}
-	rejected := r.Rejected + r.closed.skipped
+	rejected := r.Rejected + r.closed.Skipped
 	parts.add(r.Present, strconv.Itoa(r.Present)+" were stored already")
 	parts.add(r.Unknown, strconv.Itoa(r.Unknown)+" may have been stored already")
-	parts.add(r.Overwritten, fmt.Sprintf("replacing %s with %d", plural(r.Overwritten, "stored sample"), r.Replaced))
+	parts.add(r.Overwritten, fmt.Sprintf("replacing %s with %d", show.Plural(r.Overwritten, "stored sample"), r.Replaced))
 	parts.add(r.Conflicts, strconv.Itoa(r.Conflicts)+" in conflict")
 	parts.add(rejected, strconv.Itoa(rejected)+" rejected")
 	if r.First <= r.Last {
@@ -140,14 +140,14 @@ func (r *importReport) summary() string {
 	if len(notes.Roles.Values) > 1 {
 		gap = "cell"
 	}
-	left.add(notes.Gaps.Count, plural(notes.Gaps.Count, gap)+" without a value")
-	left.add(notes.Untimed.Count, plural(notes.Untimed.Count, "row")+" without a time")
-	left.add(notes.TextLines.Count, plural(notes.TextLines.Count, "line")+" of text")
-	left.add(notes.OtherTables.Count, plural(notes.OtherTables.Count, "row")+" of later tables")
-	left.add(r.Expired, plural(r.Expired, "sample")+" outside the retention")
-	left.add(r.found.Superseded, plural(r.found.Superseded, "sample")+" that later lines replace")
-	left.add(r.found.Common, plural(r.found.Common, "sample")+" that another file has or replaces")
-	left.add(notes.Strings.Count, plural(notes.Strings.Count, "text field"))
+	left.add(notes.Gaps.Count, show.Plural(notes.Gaps.Count, gap)+" without a value")
+	left.add(notes.Untimed.Count, show.Plural(notes.Untimed.Count, "row")+" without a time")
+	left.add(notes.TextLines.Count, show.Plural(notes.TextLines.Count, "line")+" of text")
+	left.add(notes.OtherTables.Count, show.Plural(notes.OtherTables.Count, "row")+" of later tables")
+	left.add(r.Expired, show.Plural(r.Expired, "sample")+" outside the retention")
+	left.add(r.found.Superseded, show.Plural(r.found.Superseded, "sample")+" that later lines replace")
+	left.add(r.found.Common, show.Plural(r.found.Common, "sample")+" that another file has or replaces")
+	left.add(notes.Strings.Count, show.Plural(notes.Strings.Count, "text field"))
 	left.add(len(notes.Ignored), "the columns "+show.Abbreviate(notes.Ignored))
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	parts.add(len(notes.Zone), "times taken as "+notes.Zone)

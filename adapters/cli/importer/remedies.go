@@ -1,8 +1,7 @@
-package commands
+package importer
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +30,7 @@ func (p remedyPrinter) text(remedies []guess.Remedy) string {
 		if d := r.Deletion; d != nil { // rm asks, and the import runs only if it has succeeded.
 			command = p.deletionCommand(d.Selection) + " && " + command
 			meaning += fmt.Sprintf(", first delete the %s of %s from %s to %s (rm asks)",
-				plural(d.Samples, "sample"), show.Abbreviate(d.Metrics), d.From, d.To)
+				show.Plural(d.Samples, "sample"), show.Abbreviate(d.Metrics), d.From, d.To)
 			if show.Plain(command) != command {
 				r.Obstacle = "a name has control characters"
 			}
@@ -53,7 +52,7 @@ func flagsText(flags []guess.Flag) string {
 	var text strings.Builder
 	for _, flag := range flags {
 		for _, value := range flag.Values {
-			text.WriteString(" --" + flag.Name + "=" + quoteIfNeeded(value))
+			text.WriteString(" --" + flag.Name + "=" + show.QuoteIfNeeded(value))
 		}
 	}
 	return text.String()
@@ -62,19 +61,19 @@ func flagsText(flags []guess.Flag) string {
 func (p remedyPrinter) deletionCommand(s guess.Selection) string {
 	words := []string{p.cmd.Root().Name(), "rm"}
 	if len(s.Metrics) == 1 && !strings.HasPrefix(s.Metrics[0], "-") {
-		words = append(words, quoteIfNeeded(s.Metrics[0]))
+		words = append(words, show.QuoteIfNeeded(s.Metrics[0]))
 	} else {
 		for _, name := range s.Metrics {
-			words = append(words, "--tag", quoteIfNeeded(metric.NameKey+"="+name))
+			words = append(words, "--tag", show.QuoteIfNeeded(metric.NameKey+"="+name))
 		}
 	}
 	for _, tag := range s.Tags {
-		words = append(words, "--tag", quoteIfNeeded(tag.Key+"="+tag.Value))
+		words = append(words, "--tag", show.QuoteIfNeeded(tag.Key+"="+tag.Value))
 	}
 	words = append(words, "--from", s.From.String(), "--to", s.To.String())
 	for _, name := range []string{"server", "ca", "client-cert", "client-key"} {
 		if p.isSet(name) {
-			words = append(words, "--"+name, quoteIfNeeded(p.cmd.Flag(name).Value.String()))
+			words = append(words, "--"+name, show.QuoteIfNeeded(p.cmd.Flag(name).Value.String()))
 		}
 	}
 	return strings.Join(words, " ")
@@ -110,7 +109,7 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 		paths = []string{r.File}
 	}
 	for _, path := range paths {
-		words = append(words, quoteIfNeeded(path))
+		words = append(words, show.QuoteIfNeeded(path))
 	}
 	for _, name := range sortedKeys(values) {
 		for _, value := range values[name] {
@@ -119,19 +118,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 			case isSwitch:
 				words = append(words, "--"+name)
 			default:
-				words = append(words, "--"+name, quoteIfNeeded(value))
+				words = append(words, "--"+name, show.QuoteIfNeeded(value))
 			}
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-// plainWord matches what a shell takes as it is.
-var plainWord = regexp.MustCompile(`^[\w./:=+,@-]+$`)
-
-func quoteIfNeeded(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return shellWord(text)
 }

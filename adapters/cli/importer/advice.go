@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -44,9 +44,9 @@ func doublingProblem(d *inbound.DoublingError) string {
 			"a second file"
 	case d.Doubling == inbound.OtherTags:
 		return fmt.Sprintf("%s would count twice, because the server has them with other tags (%s)",
-			plural(m.Count, "row"), show.Abbreviate(m.Tags))
+			show.Plural(m.Count, "row"), show.Abbreviate(m.Tags))
 	case d.Doubling == inbound.ChangedTags:
-		return plural(m.Count, "row") + " would count twice, because the server has them" + differences(m)
+		return show.Plural(m.Count, "row") + " would count twice, because the server has them" + differences(m)
 	case d.Doubling == inbound.Overlap && m.LacksID():
 		return "rows without IDs would count beside the events with IDs that the server has at their series and time"
 	case d.Doubling == inbound.Overlap:
@@ -54,26 +54,26 @@ func doublingProblem(d *inbound.DoublingError) string {
 	case d.Doubling == inbound.OtherZone:
 		return "rows would count twice, because the server has them with their times read in another zone"
 	case d.Doubling == inbound.SharedID:
-		return "the ID and time of " + plural(m.Count, "row") + " repeat" + differences(m) + ", and all would count"
+		return "the ID and time of " + show.Plural(m.Count, "row") + " repeat" + differences(m) + ", and all would count"
 	case d.Doubling == inbound.OtherTime:
-		return "the ID of " + plural(m.Count, "new row") + " is known at another time, and both would count"
+		return "the ID of " + show.Plural(m.Count, "new row") + " is known at another time, and both would count"
 	case m.Other.Source != inbound.StoredSource:
-		return plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
+		return show.Plural(m.Count, "event") + " would count twice, because two files have their IDs" + differences(m)
 	case d.Doubling == inbound.KnownID:
-		return plural(m.Count, "event") + " would count twice, because the server has their IDs" + differences(m)
+		return show.Plural(m.Count, "event") + " would count twice, because the server has their IDs" + differences(m)
 	case d.Doubling == inbound.OtherSource:
 		reason = "the input lacks other events with the stored tags in its time range"
 	}
-	return "the server has the IDs of " + plural(m.Count, "event") + differences(m) + "; the same events " +
+	return "the server has the IDs of " + show.Plural(m.Count, "event") + differences(m) + "; the same events " +
 		"would count twice, but these may be another shop's, or payments of refunds: " + reason
 }
 
 func overlapProblem(o inbound.Overlaps) string {
 	var parts clauses
-	parts.add(o.Common, "the files have "+plural(o.Common, "row")+" in common")
-	parts.add(o.Rival, "an earlier file has other values at the series and time of "+plural(o.Rival, "row"))
-	parts.add(o.Repeated, "a pipe appends its rows, but the server has "+plural(o.Repeated, "row")+" already")
-	parts.add(o.Differing, "the server has other values at the series and time of "+plural(o.Differing, "row"))
+	parts.add(o.Common, "the files have "+show.Plural(o.Common, "row")+" in common")
+	parts.add(o.Rival, "an earlier file has other values at the series and time of "+show.Plural(o.Rival, "row"))
+	parts.add(o.Repeated, "a pipe appends its rows, but the server has "+show.Plural(o.Repeated, "row")+" already")
+	parts.add(o.Differing, "the server has other values at the series and time of "+show.Plural(o.Differing, "row"))
 	return strings.Join(parts, "; ")
 }
 
@@ -87,7 +87,7 @@ func differences(m inbound.Matches) string {
 // noteRepeatedIDs names the rows of a file that count once because of their IDs.
 func (a importAdvice) noteRepeatedIDs(m inbound.Matches) {
 	if m.Count > 0 {
-		a.notef("%s", show.Escape("the ID, time, tags and value of "+plural(m.Count, "row")+" repeat, and count once"+
+		a.notef("%s", show.Escape("the ID, time, tags and value of "+show.Plural(m.Count, "row")+" repeat, and count once"+
 			a.both(m)))
 	}
 }

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -12,12 +12,16 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
+	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 )
+
+// pageSamples is the size of a page of stored samples.
+const pageSamples = 200_000
 
 // errEnough ends a scan.
 var errEnough = errors.New("enough samples")
@@ -49,7 +53,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 	for _, r := range rows {
 		switch {
 		case t.report.IsExpired(r):
-		case t.report.closed.has(r.At):
+		case t.report.closed.Has(r.At):
 			closed = append(closed, r)
 		default:
 			open = append(open, r)
@@ -63,7 +67,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 	} else {
 		result, err = t.post(ctx, open, client.Request{Key: key, Query: url.Values{}})
 	}
-	if key != "" && t.report.closed.learn(err) { // The server holds the key of a rejected request.
+	if key != "" && t.report.closed.Learn(err) { // The server holds the key of a rejected request.
 		return t.store(ctx, rows, rand.Text())
 	}
 	if err != nil {
@@ -74,7 +78,7 @@ func (t *importTarget) store(ctx context.Context, rows []merge.InputRow, key str
 		return err
 	}
 	for range result.Added + result.Replaced + result.Unknown {
-		t.report.closed.skip(metric.Timestamp(result.Oldest.UnixMicro()))
+		t.report.closed.Skip(metric.Timestamp(result.Oldest.UnixMicro()))
 	}
 	t.report.add(
 		client.ImportResponse{Present: result.Present, Conflicts: result.Conflicts, Conflict: result.Conflict},
@@ -99,7 +103,7 @@ func (t *importTarget) tolerate(ctx context.Context, err error) error {
 		return err
 	}
 	if !t.isBlind {
-		t.warn([]string{"cannot tell what is stored already: " + err.Error()})
+		t.warn("cannot tell what is stored already: " + err.Error())
 	}
 	t.isBlind = true
 	return ctx.Err()
@@ -134,10 +138,10 @@ func (t *importTarget) Scan(
 		"metric": {name.String()},
 		"from":   {from.String()},
 		"to":     {to.String()},
-		"format": {formatNative},
+		"format": {samplefile.FormatNative},
 	}
 	err := t.EachPage(ctx, query, pageSamples, func(page client.Page) error {
-		return eachRecord(page.Body, func(r rawdata.Run) error {
+		return client.EachRecord(page.Body, func(r rawdata.Run) error {
 			visit(r)
 			return nil
 		})
@@ -162,13 +166,13 @@ func (t *importTarget) Compare(ctx context.Context, rows []merge.InputRow) (pres
 func (t *importTarget) ScanFirst(ctx context.Context, s guess.Selection, limit int, visit func(rawdata.Run)) error {
 	query := queryOf(s)
 	query.Set("metric", s.Metrics[0])
-	query.Set("format", formatNative)
+	query.Set("format", samplefile.FormatNative)
 	var runs []rawdata.Run // A repeated read must not visit them twice.
 	err := t.check(ctx, func() error {
 		runs = nil
 		values := 0
 		err := t.EachPage(ctx, query, limit, func(page client.Page) error {
-			err := eachRecord(page.Body, func(r rawdata.Run) error {
+			err := client.EachRecord(page.Body, func(r rawdata.Run) error {
 				r.Times, r.Values = slices.Clone(r.Times), slices.Clone(r.Values)
 				runs = append(runs, r)
 				values += len(r.Values)
@@ -192,7 +196,7 @@ func (t *importTarget) ScanFirst(ctx context.Context, s guess.Selection, limit i
 
 // check runs a read that precedes the writes. Like them, it outlasts a failover.
 func (t *importTarget) check(ctx context.Context, read func() error) error {
-	isTransient := func(err error) bool { return client.IsBusy(err) && !isArchiveFailure(err) && !t.dryRun }
+	isTransient := func(err error) bool { return client.IsBusy(err) && !client.IsArchiveFailure(err) && !t.dryRun }
 	if err := client.Retry(ctx, isTransient, read); err != nil && !client.IsAbsent(err) {
 		return t.tolerate(ctx, err)
 	}
@@ -204,14 +208,14 @@ func queryOf(selection guess.Selection) url.Values {
 	for _, tag := range selection.Tags {
 		query.Add("tag."+tag.Key, tag.Value)
 	}
-	return withLiteralTags(query)
+	return client.WithLiteralTags(query)
 }
 
 // Count implements outbound.ImportTarget.
 func (t *importTarget) Count(ctx context.Context, selection guess.Selection) (total int, err error) {
 	query := queryOf(selection)
 	for _, name := range selection.Metrics {
-		count, err := t.countSamples(ctx, name, query)
+		count, err := t.CountSamples(ctx, name, query)
 		if err != nil && !client.IsAbsent(err) {
 			return 0, err
 		}
@@ -225,7 +229,7 @@ func (t *importTarget) CheckRemoval(ctx context.Context, event merge.InputRow) e
 	if t.isBlind {
 		return errors.New("nothing was stored, because --move cannot read all events that it must compare")
 	}
-	if _, err := t.session.dryRun(ctx, eventDeletion(event, nil)); err != nil {
+	if _, err := t.session.PreviewDeletion(ctx, eventDeletion(event, nil)); err != nil {
 		return fmt.Errorf("nothing was stored, because --move cannot delete events: %w", err)
 	}
 	return nil
@@ -236,7 +240,7 @@ func (t *importTarget) Remove(ctx context.Context, event merge.InputRow, lacks [
 	if t.dryRun {
 		return nil
 	}
-	if t.report.Rejected+t.report.closed.skipped > 0 {
+	if t.report.Rejected+t.report.closed.Skipped > 0 {
 		return fmt.Errorf("events may count twice until this command succeeds, since none was removed: %w",
 			t.report.err())
 	}
@@ -255,5 +259,5 @@ func eventDeletion(event merge.InputRow, lacks []string) client.Request {
 	for _, key := range lacks {
 		query.Set("match."+key, "")
 	}
-	return metricDeletion(event.Series.Name().String(), query)
+	return client.MetricDeletion(event.Series.Name().String(), query)
 }

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -34,14 +35,14 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 		StoredTags:   keys,
 		Stored:       r.Stored(),
 		Present:      r.Present,
-		ClosedBefore: r.closed.before,
+		ClosedBefore: r.closed.Before,
 	}
 }
 
 // Try implements inbound.ImportInput.
 func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 	options, err := f.options.file.Apply(c, func(name string) (*time.Location, error) {
-		return zoneOf("--time-zone", name)
+		return cli.ParseZone("--time-zone", name)
 	})
 	if err != nil {
 		return err

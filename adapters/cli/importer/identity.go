@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
@@ -110,9 +111,47 @@ func (f *fileRows) isLacking(ctx context.Context, name, key string) bool {
 	if !stored.exists || !slices.Contains(stored.keys, key) {
 		return stored.exists
 	}
-	ctx, cancel := context.WithTimeout(ctx, previewWait)
+	ctx, cancel := context.WithTimeout(ctx, client.PreviewWait)
 	defer cancel()
 	query := url.Values{"metric": {name}, "match." + key: {""}, "limit": {"1"}}
 	found, err := f.session.listFrom(ctx, query, f.report.First.String())
 	return err != nil || len(found.Series) > 0
+}
+
+// tagsOf returns a metric's tag keys, if the metric exists. If the archive fails or is slow, the shards' days count.
+func (s *session) tagsOf(ctx context.Context, name string) (keys []string, stored bool) {
+	brief, cancel := context.WithTimeout(ctx, client.PreviewWait)
+	defer cancel()
+	keys, stored, err := s.tagsFrom(brief, name, "")
+	if err == nil || (brief.Err() == nil && !client.IsArchiveFailure(err)) {
+		return keys, stored // a command that needs the server reports its absence later
+	}
+	status, _ := s.ArchiveDays(ctx) // or else all time again
+	if keys, stored, err = s.tagsFrom(ctx, name, status.DroppedBefore); err != nil {
+		s.warn("the stored tags of " + name + " are unknown, so only the file decides which columns are tags")
+	}
+	return keys, stored
+}
+
+func (s *session) tagsFrom(ctx context.Context, name, from string) (keys []string, stored bool, err error) {
+	found, err := s.listFrom(ctx, url.Values{"metric": {name}, "limit": {"1"}}, from)
+	if err != nil || len(found.Series) == 0 {
+		return nil, false, err
+	}
+	found, err = s.listFrom(ctx, url.Values{"list": {"tag_keys"}, "metric": {name}}, from)
+	return found.TagKeys, err == nil, err
+}
+
+// listing is the response to GET /series.
+type listing struct {
+	TagKeys []string `json:"tag_keys"`
+	Series  []struct{}
+}
+
+// listFrom adds a start, unless it is empty, to a listing.
+func (s *session) listFrom(ctx context.Context, query url.Values, from string) (listing, error) {
+	if from != "" {
+		query.Set("from", from)
+	}
+	return client.FetchJSON[listing](ctx, s.Client, client.Request{Path: "/series", Query: query})
 }

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -49,7 +49,7 @@ type fileRows struct {
 
 func (o *importOptions) modeOf(in *input) merge.Mode {
 	switch {
-	case in.Format == formatNative:
+	case in.Format == samplefile.FormatNative:
 		return merge.Restore
 	case in.Format == samplefile.FormatInflux || o.replace:
 		return merge.Replace
@@ -72,8 +72,8 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 		}
 	}
 	if len(f.databases) > 1 && !f.options.hasPlaceholder(relabel.DatabasePlaceholder) {
-		f.session.warn([]string{"equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
-			" become one; --tag 'db={database}' keeps them apart"})
+		f.session.warn("equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
+			" become one; --tag 'db={database}' keeps them apart")
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (f *fileRows) rowOf(in *input, one samplefile.Sample) (r merge.InputRow, er
 	if r.Mode == merge.Append && in.appends {
 		sample = one.At(merge.Untimed)
 		want, name := f.options.file.Metric, one.Series().Name().String()
-		if want != "" && want != name && in.Format == formatNDJSON && !in.IsTable() {
+		if want != "" && want != name && in.Format == samplefile.FormatJSON && !in.IsTable() {
 			return r, fault.Field("--metric", "is "+want+", but the input would be added to "+name,
 				"no --metric; to copy a metric, pipe export -o csv")
 		}

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/show"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/survey"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
@@ -52,7 +53,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	if err := o.completeFileOptions(s); err != nil {
 		return err
 	}
-	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: closedDays{before: s.closedBefore(ctx)}}
+	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: client.ClosedDays{Before: s.ClosedBefore(ctx)}}
 	target := &importTarget{session: s, report: report, dryRun: o.dryRun}
 	var spool tempFile
 	defer spool.close()
@@ -68,7 +69,7 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	}
 	if err != nil && report.Stored() > 0 && !o.dryRun {
 		s.notef("%s had been stored; to resume, import the same rows without --again, and a pipe with --once",
-			plural(report.Stored(), "sample"))
+			show.Plural(report.Stored(), "sample"))
 		return err
 	}
 	advice := importAdvice{session: s, adviser: uploader, rows: rows}
@@ -86,7 +87,11 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 // cutoffs returns the retention cut-offs. If they cannot be fetched, no sample counts as expired.
 func (s *session) cutoffs(ctx context.Context) metric.Cutoffs {
 	var policy metric.RetentionPolicy
-	response, err := fetchJSON[retentionResponse](ctx, s, client.Request{Path: "/cluster/retention"})
+	response, err := client.FetchJSON[struct {
+		Default    string
+		Rules      []struct{ Metric, Keep string }
+		SizeCutoff string `json:"size_cutoff"`
+	}](ctx, s.Client, client.Request{Path: "/cluster/retention"})
 	now, errNow := s.Now(ctx)
 	if err == nil && errNow == nil {
 		rules := []string{response.Default}
@@ -143,10 +148,10 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 			"skip-text",
 		}
 	}
-	if !in.IsTable() && in.Format != formatNDJSON && in.Format != formatParquet { // These have events to tell apart.
+	if !in.IsTable() && in.Format != samplefile.FormatJSON && in.Format != samplefile.FormatParquet { // These have events to tell apart.
 		tags = o.file.Tags
 	}
-	if !in.IsTable() && in.Format != formatParquet {
+	if !in.IsTable() && in.Format != samplefile.FormatParquet {
 		flags = append(flags, "id")
 	}
 	if in.Format != samplefile.FormatTable {
@@ -157,14 +162,14 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 		flags = append(flags, "metric", "time-zone")
 	case samplefile.FormatPrometheus:
 		flags = append(flags, "metric", "time-zone", "precision")
-	case formatNative:
+	case samplefile.FormatNative:
 		flags = append(flags, "format", "metric", "time-zone", "precision", "encoding", "once", "add")
-	case formatParquet:
+	case samplefile.FormatParquet:
 		flags = append(flags, "format", "precision", "encoding")
 	default:
 		flags = append(flags, "precision")
 	}
-	if in.Format == formatNDJSON && !in.IsTable() && s.isSet("metric") {
+	if in.Format == samplefile.FormatJSON && !in.IsTable() && s.isSet("metric") {
 		s.notef("--metric is ignored for samples that have a name")
 	}
 	s.noteIgnored("this "+in.Format+" input", tags, flags...)

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 	o.normalizer = relabel.NewNormalizer()
 	if s.isSet("types-from") {
-		prometheus, err := newPrometheusClient("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
+		prometheus, err := client.NewPrometheus("--types-from", client.Server{URL: o.typesFrom, Token: o.typesToken})
 		if err != nil {
 			return err
 		}
@@ -36,11 +36,11 @@ func (o *importOptions) loadNormalizer(ctx context.Context, s *session) error {
 // warnOfBounds names the metrics whose bounds were kept, or normalized by a guess.
 func (s *session) warnOfBounds(n *relabel.Normalizer) {
 	if kept := n.Kept(); len(kept) > 0 {
-		s.warn([]string{"untyped series keep their bounds, as in scrapes: " + show.Abbreviate(kept)})
+		s.warn("untyped series keep their bounds, as in scrapes: " + show.Abbreviate(kept))
 	}
 	if guessed := n.Guessed(); len(guessed) > 0 {
-		s.warn([]string{"bounds are normalized without a known type for " + show.Abbreviate(guessed) +
+		s.warn("bounds are normalized without a known type for " + show.Abbreviate(guessed) +
 			". If a target exposes them untyped, as /federate does, its scrapes will not continue these series. " +
-			"Only current series have a type: those of --types-from, or else those that the cluster scrapes"})
+			"Only current series have a type: those of --types-from, or else those that the cluster scrapes")
 	}
 }

@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"math"
@@ -30,12 +30,12 @@ func (r *importReport) details(s *session, o *importOptions) string {
 	addSkipped(r.expired, "sample outside the retention")
 	addSkipped(r.notes.Strings, "text field")
 	repeated := r.found.RepeatedInFile.Count + r.found.RepeatedAcrossFiles.Count
-	lines.add(repeated, "repeated within the input, and counted as stored already: "+plural(repeated, "event"))
+	lines.add(repeated, "repeated within the input, and counted as stored already: "+show.Plural(repeated, "event"))
 	moved := "moved "
 	if o.dryRun {
 		moved = "would move "
 	}
-	lines.add(r.found.Moved.Count, moved+plural(r.found.Moved.Count, "event")+" that the server had"+
+	lines.add(r.found.Moved.Count, moved+show.Plural(r.found.Moved.Count, "event")+" that the server had"+
 		differences(r.found.Moved))
 	var text strings.Builder
 	for _, line := range lines {

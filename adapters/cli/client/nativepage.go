@@ -1,4 +1,4 @@
-package commands
+package client
 
 import (
 	"errors"
@@ -11,8 +11,8 @@ import (
 
 var errBrokenResponse = errors.New("the server's response was cut off or damaged; run the command again")
 
-// eachRecord is native.Each for a response, whose defects are not those of the user's input.
-func eachRecord(body io.Reader, visit func(rawdata.Run) error) error {
+// EachRecord is native.Each for a response, whose defects are not those of the user's input.
+func EachRecord(body io.Reader, visit func(rawdata.Run) error) error {
 	err := native.Each(body, visit)
 	if err != nil && fault.From(err).Code() == "invalid_file" {
 		return errBrokenResponse

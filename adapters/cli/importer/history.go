@@ -1,4 +1,4 @@
-package commands
+package importer
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ import (
 )
 
 // importHistory imports data directories in turn.
-func (s *session) importHistory(ctx context.Context, paths []string, o *importOptions) (err error) {
+func (s *session) importHistory(ctx context.Context, paths []string, o *importOptions) error {
 	importer := history.New(s.Client, o.newResolver, historyNotes{s}, history.Options{
 		Paths: paths, Tags: o.file.Tags, Normalizer: o.normalizer, DryRun: o.dryRun,
 	})
@@ -24,12 +24,16 @@ func (s *session) importHistory(ctx context.Context, paths []string, o *importOp
 		if len(s.args) > 1 {
 			s.notef("%s:", show.Plain(path))
 		}
-		d := history.Directory{Path: path, Cutoffs: s.cutoffs(ctx)}
-		if d.FromMillis, d.ToMillis, err = s.rangeMillis(ctx, math.MinInt64, math.MaxInt64); err != nil {
+		period, err := o.period(ctx, s, nil)
+		if err != nil {
 			return err
 		}
-		if d.FromMillis > d.ToMillis {
-			return fault.Field("--from", "is after --to", "an earlier time")
+		d := history.Directory{Path: path, Cutoffs: s.cutoffs(ctx), FromMillis: math.MinInt64, ToMillis: math.MaxInt64}
+		if o.from != "" {
+			d.FromMillis = period.First().Time().UnixMilli()
+		}
+		if o.to != "" {
+			d.ToMillis = period.Last().Time().UnixMilli()
 		}
 		result, err := importer.Import(ctx, d)
 		if err != nil {
@@ -45,24 +49,24 @@ func (s *session) importHistory(ctx context.Context, paths []string, o *importOp
 // printHistory prints the summary of a directory.
 func (s *session) printHistory(r history.Result, o *importOptions) error {
 	if r.Downsampled > 0 {
-		s.notef("skipped %s of Thanos; only raw samples are imported", plural(r.Downsampled, "downsampled block"))
+		s.notef("skipped %s of Thanos; only raw samples are imported", show.Plural(r.Downsampled, "downsampled block"))
 	}
 	if r.OldBounds {
 		s.notef(`some series have bounds such as le="1", which scrapes store as "1.0"; see --normalize-bounds`)
 	}
 	if r.Unread != nil {
-		s.warn([]string{"cannot tell what is stored already: " + r.Unread.Error()})
+		s.warn("cannot tell what is stored already: " + r.Unread.Error())
 	}
 	total := importReport{Survey: r.Survey, ImportResponse: r.Total}
-	parts := total.counts(plural(len(total.Metrics), "metric"))
+	parts := total.counts(show.Plural(len(total.Metrics), "metric"))
 	var left clauses
-	left.add(total.Expired, plural(total.Expired, "sample")+" outside the retention")
-	left.add(r.LeftToRules, plural(r.LeftToRules, "recent result")+" of rules that the cluster evaluates")
+	left.add(total.Expired, show.Plural(total.Expired, "sample")+" outside the retention")
+	left.add(r.LeftToRules, show.Plural(r.LeftToRules, "recent result")+" of rules that the cluster evaluates")
 	parts.add(len(left), "skipped: "+strings.Join(left, ", "))
 	var err error
 	if total.Rejected > 0 {
 		err = fault.Newf(fault.Unprocessable, "samples_refused", "%s can't be stored; first error: %s",
-			plural(total.Rejected, "sample"), total.Rejection.Message)
+			show.Plural(total.Rejected, "sample"), total.Rejection.Message)
 	}
 	return s.printSummary(strings.Join(parts, "; "), o.dryRun, err)
 }
@@ -77,7 +81,7 @@ func (n historyNotes) NewProgress(total int64) *cli.Progress { return cli.NewPro
 
 // AddingLabels implements history.Observer.
 func (n historyNotes) AddingLabels(external labels.Labels) {
-	n.warn([]string{"adding the labels of its uploads to Thanos: " + external.String()})
+	n.warn("adding the labels of its uploads to Thanos: " + external.String())
 }
 
 // UploadLabelsUnknown implements history.Observer.
@@ -93,7 +97,7 @@ func (n historyNotes) PossibleReplicas(names []string) {
 			"marks replicas, sums count each sample several times: then delete the series that were imported with "+
 			"it, run `thanos compact --deduplication.replica-label=%s` on your copy of the bucket, with "+
 			"--deduplication.func=penalty for a pair of Prometheus servers, and import that",
-			show.Plain(name), show.Plain(shellWord(name)))
+			show.Plain(name), show.Plain(show.ShellWord(name)))
 	}
 }
 

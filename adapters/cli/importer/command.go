@@ -1,12 +1,17 @@
-package commands
+// Package importer implements the command import: its flags, the reading of its files, its requests and its output.
+// application/importing/DESIGN.md describes the checks that it runs.
+package importer
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/history"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
@@ -16,13 +21,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
 
-const (
-	formatNDJSON  = samplefile.FormatJSON
-	formatParquet = samplefile.FormatParquet
-	formatNative  = samplefile.FormatNative
-	formatArrow   = "arrow"
-)
-
 // UploaderFactory returns the use case of an import.
 type UploaderFactory func(outbound.ImportTarget, outbound.Spool) inbound.Uploader
 
@@ -30,6 +28,7 @@ type importOptions struct {
 	newUploader                UploaderFactory
 	newResolver                history.ResolverFactory
 	file                       samplefile.Options
+	from, to                   string
 	header                     string
 	timeZone, precision        string
 	decimalComma, decimalPoint bool
@@ -41,8 +40,12 @@ type importOptions struct {
 	normalizer                 *relabel.Normalizer
 }
 
-func (c *factory) importCommand() *cobra.Command {
-	o := importOptions{newUploader: c.newUploader, newResolver: c.newResolver}
+// Command returns the command. connect resolves its connection flags to a server.
+func Command(
+	connect func(cli.ConnectionFlags) (client.Server, error), newUploader UploaderFactory,
+	newResolver history.ResolverFactory,
+) *cobra.Command {
+	o := importOptions{newUploader: newUploader, newResolver: newResolver}
 	cmd := &cobra.Command{
 		Use:   "import FILE [FILE...]",
 		Short: "import samples from files, Prometheus data directories, or standard input (-)",
@@ -84,7 +87,7 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.StringVar(&o.typesToken, "prometheus-token", "", "bearer `token` for --types-from")
 	flags.StringVar(&o.timeZone, "time-zone", "",
 		"`zone` of times without an offset, such as Europe/Rome or +01:00; default: UTC")
-	acceptZoneSpellings(cmd, "time-zone")
+	cli.AcceptZoneSpellings(cmd, "time-zone")
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",
 		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
 	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
@@ -103,9 +106,9 @@ func (c *factory) importCommand() *cobra.Command {
 	flags.BoolVar(&o.move, "move", false,
 		"remove the stored events that the input has with the same value, but other tags or another time; "+
 			"needs an admin token")
-	flags.StringVar(&c.flags.from, "from", "",
+	flags.StringVar(&o.from, "from", "",
 		"start `time` for a data directory, such as -90d; default: the oldest sample")
-	flags.StringVar(&c.flags.to, "to", "", "end `time` for a data directory; default: the newest sample")
+	flags.StringVar(&o.to, "to", "", "end `time` for a data directory; default: the newest sample")
 	flags.BoolVar(&o.once, "once", false,
 		"count rows once that several files have, or that a pipe repeats; with --replace, the last file wins")
 	flags.BoolVar(&o.add, "add", false,
@@ -116,7 +119,21 @@ func (c *factory) importCommand() *cobra.Command {
 		samplefile.FormatInflux, samplefile.FormatPrometheus))
 	cli.CompleteFlag(cmd, "precision", cli.CompleteValues("ns", "us", "ms", "s"))
 	cli.CompleteFlag(cmd, "repeated-hour", cli.CompleteValues(samplefile.RepeatedHours...))
-	return c.clientCommand(cmd, o.run)
+	var connection cli.ConnectionFlags
+	connection.AddTo(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		server, err := connect(connection)
+		if err != nil {
+			return err
+		}
+		s := &session{
+			Client: client.New(server), cmd: cmd, args: args,
+			stdin: cmd.InOrStdin(), stdout: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr(),
+		}
+		defer s.Close()
+		return o.run(cmd.Context(), s)
+	}
+	return cmd
 }
 
 func (o *importOptions) hasPlaceholder(name string) bool {
@@ -126,9 +143,9 @@ func (o *importOptions) hasPlaceholder(name string) bool {
 // completeFileOptions derives the options for parsing files from the flags.
 func (o *importOptions) completeFileOptions(s *session) (err error) {
 	switch {
-	case s.flags.from != "":
+	case o.from != "":
 		return fault.Field("--from", "is given for a file", "a Prometheus data directory")
-	case s.flags.to != "":
+	case o.to != "":
 		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
 	case o.move && o.again:
 		return fault.Field("--move", "is given with --again", "one of them")
@@ -149,9 +166,28 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 			return err
 		}
 	}
-	if o.file.Zone, err = zoneOf("--time-zone", o.timeZone); err != nil {
+	if o.file.Zone, err = cli.ParseZone("--time-zone", o.timeZone); err != nil {
 		return err
 	}
 	o.file.Decoders, err = samplefile.NewDecoders(o.precision)
 	return err
+}
+
+// period returns the times of --from and --to, which are all time by default.
+func (o *importOptions) period(ctx context.Context, s *session, zone *time.Location) (_ metric.Interval, err error) {
+	from, to := metric.TimestampMin, metric.TimestampMax
+	if o.from != "" {
+		if from, err = s.ParseTime(ctx, "from", o.from, zone); err != nil {
+			return metric.NoTime, err
+		}
+	}
+	if o.to != "" {
+		if to, err = s.ParseTime(ctx, "to", o.to, zone); err != nil {
+			return metric.NoTime, err
+		}
+	}
+	if from > to {
+		return metric.NoTime, fault.Field("--from", "is after --to", "an earlier time")
+	}
+	return metric.Between(from, to), nil
 }

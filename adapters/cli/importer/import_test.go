@@ -1,9 +1,8 @@
-package commands
+package importer
 
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,22 +14,16 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
 	"github.com/raftmetrics/raftmetrics/adapters/cli/client"
 	"github.com/raftmetrics/raftmetrics/adapters/format/native"
 	"github.com/raftmetrics/raftmetrics/application/importing/overlap"
 	"github.com/raftmetrics/raftmetrics/application/importing/upload"
-	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
-
-func parseRules(file string, text []byte) ([]rule.Group, error) {
-	if bytes.HasPrefix(text, []byte("wrong")) {
-		return nil, errors.New(file + ": line 1 is wrong")
-	}
-	return []rule.Group{{Name: "g", Rules: []rule.Rule{{}, {}, {Alert: "Slow", Expression: string(text)}}}}, nil
-}
 
 // write returns the path of a new file.
 func write(t *testing.T, name, content string) string {
@@ -59,7 +52,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch r.URL.Path {
-	case archivePath:
+	case "/cluster/archive":
 		_ = json.NewEncoder(w).Encode(map[string]any{
 			"role": "writer", "closed_before": s.closedBefore, "dropped_before": s.closedBefore,
 		})
@@ -113,9 +106,9 @@ func (s *store) run(t *testing.T, content string, args ...string) (code int, out
 	defer server.Close()
 	var stdout, stderr bytes.Buffer
 	program := cli.Program{
-		Groups: []string{Data, Cluster}, Commands: All(func(cli.ConnectionFlags) (client.Server, error) {
+		Commands: []*cobra.Command{Command(func(cli.ConnectionFlags) (client.Server, error) {
 			return client.Server{URL: server.URL}, nil
-		}, parseRules, upload.New, overlap.New, nil),
+		}, upload.New, overlap.New)},
 	}
 	code = cli.Run(t.Context(), append([]string{"import", write(t, "file", content)}, args...), program,
 		&stdout, &stderr)

@@ -1,4 +1,4 @@
-package commands
+package client
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestACutResponseIsNoInvalidInput(t *testing.T) {
-	if err := eachRecord(iotest.ErrReader(io.ErrUnexpectedEOF), nil); !errors.Is(err, errBrokenResponse) {
+	if err := EachRecord(iotest.ErrReader(io.ErrUnexpectedEOF), nil); !errors.Is(err, errBrokenResponse) {
 		t.Errorf("error %v, want %v", err, errBrokenResponse)
 	}
 }
