@@ -132,8 +132,9 @@ PEER = bin/victoria-metrics
 bin/victoria-metrics: ## build the VictoriaMetrics that benchmarks compare with
 	GOBIN=$(CURDIR)/bin $(GO) install github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics@v1.150.0
 
-# Each part of make bench measures the sections of docs/performance.md that name it. BENCH has further options of
-# tests/bench, such as -before bin/released. Go's benchmarks measure another version with BINARY='-binary /path'.
+# Each part of make bench measures the sections of docs/performance.md and tests/bench/README.md that name it.
+# BENCH has further options of tests/bench, such as -before bin/released.
+# Go's benchmarks measure another version with BINARY='-binary /path'.
 MEASURE = $(GO) run ./tests/bench -peer $(PEER)
 BENCHMARK = $(TEST) -timeout 30m -v -run '^$$' -benchtime 1x
 BENCH_PARTS = basic peers series loads queries hosts refresh refresh-aged everyday sql events imports archive failover
