@@ -109,7 +109,7 @@ func TestMemoryPlanFollowsOptions(t *testing.T) {
 }
 
 func TestMemoryPlanIsDocumented(t *testing.T) {
-	path := filepath.Join("..", "..", "docs", "operations", "sizing.md")
+	path := filepath.Join("..", "..", "adapters", "system", "DESIGN.md")
 	document, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
