@@ -49,6 +49,7 @@ func typeDownsampling(t *testing.T) {
 	live := lateSamples("live", midnight, time.Hour)
 	s.store(live.Take(now))
 
+	s.copyScripts("compare.sh", "generate.sh")
 	guide, _ := cutSection(t, readOperation(t, "retention"), "Downsampling")
 	s.follow(guide)
 	s.checkComparisonFails()

@@ -86,6 +86,13 @@ func (r *reader) follow(text string) {
 	flush()
 }
 
+// copyScripts copies scripts of the folder deploy to where the reader types.
+func (r *reader) copyScripts(names ...string) {
+	for _, name := range names {
+		r.write(r.t, name, readPage(r.t, "deploy/"+name))
+	}
+}
+
 func (r *reader) check(err error) {
 	r.t.Helper()
 	if err != nil {

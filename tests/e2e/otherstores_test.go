@@ -128,6 +128,7 @@ func (s *oldStore) migrate() {
 			steps.WriteString(block[3])
 		}
 	}
+	s.copyScripts("compare-totals.sh")
 	s.write(s.t, "steps.sh",
 		strings.NewReplacer("localhost:8086", s.address, "localhost:8428", s.address).Replace(steps.String()))
 	f := func(typed, printed string) { s.typeBatch([]example{{typed: typed + "\n", printed: printed}}) }
