@@ -6,7 +6,7 @@
 // month of that (package month, month.go), their refreshes (refresh.go), a year with an archive (package aged,
 // aged.go) and its first views (firstyear.go), many series (cardinality.go), a few scraped hosts (everyday.go), single
 // requests of the basic API (basic.go), or how costs grow with the days in a shard (history.go). docs/performance.md
-// has the results.
+// and README.md have the results.
 package main
 
 import (
