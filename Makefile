@@ -183,7 +183,7 @@ bench-events: build $(PEER) ## shares and distinct counts, events with IDs besid
 	$(BENCHMARK) ./tests/e2e -bench Meters $(BINARY)
 
 bench-imports: build ## imports of files, beside PostgreSQL and VictoriaMetrics (apt install postgresql victoria-metrics)
-	$(BENCHMARK) ./tests/e2e -bench 'Import$$|TableBesidePeers' $(BINARY)
+	$(BENCHMARK) ./tests/e2e -bench 'Import$$|Backfill$$|TableBesidePeers' $(BINARY)
 
 bench-archive: ## the size of archived samples, and the cost of writing them
 	$(BENCHMARK) ./adapters/parquet -bench Bytes
