@@ -72,6 +72,8 @@ func Command(
 		"time `column` of a table; repeat it for a date and the time of day, or its parts")
 	flags.StringArrayVar(&o.file.Values, "value", nil,
 		"value `column` of a table; default: value, or all numeric columns that are not tags")
+	flags.StringArrayVar(&o.file.Durations, "duration", nil,
+		"like --value, for a `column` of durations such as 01:15:00 or 9.6ms, which are stored as seconds")
 	flags.StringArrayVar(&o.tags, "tag", nil,
 		"tag `column` of a table; default: string columns, and numeric ones such as host_id; '' for none.\n"+
 			"Events with the same ID are distinct if they differ in a tag that is named here.\n"+

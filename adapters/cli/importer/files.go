@@ -44,7 +44,8 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	}
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
-		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header", "encoding", "once", "add")
+		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header", "encoding", "once", "add",
+		"duration")
 	return s.importHistory(ctx, directories, o)
 }
 
@@ -140,6 +141,7 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 		flags = []string{
 			"time",
 			"value",
+			"duration",
 			"time-format",
 			"decimal-comma",
 			"decimal-point",

@@ -71,6 +71,9 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 			return inFile(f.session, path, err)
 		}
 	}
+	if f.report.Samples == 0 && len(f.streamed) == 0 {
+		return f.report.notes.OnlyTextError()
+	}
 	if len(f.databases) > 1 && !f.options.hasPlaceholder(relabel.DatabasePlaceholder) {
 		f.session.warn("equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
 			" become one; --tag 'db={database}' keeps them apart")

@@ -56,6 +56,10 @@ func (c *columns) timeChoices(stats []columnStats) (choices []guess.Choice) {
 		case c.names[i] == "":
 		case k.isTimed() && isDateOnly(k) && c.clockOf(stats, i) >= 0:
 			choices = append(choices, guess.NewChoice(choice.Meaning, "time", c.names[i], c.names[c.clockOf(stats, i)]))
+		case k.isTimed() && isDateOnly(k) && c.doubtfulClockOf(stats, i) >= 0:
+			clock := c.names[c.doubtfulClockOf(stats, i)]
+			choices = append(choices, choice,
+				guess.NewChoice(choice.Meaning+", with "+quote(clock)+" as the time of day", "time", c.names[i], clock))
 		case 2*(k.timed+k.looseTimes) > k.filled, isYear && !c.hasSplitDates():
 			choices = append(choices, choice)
 		case k.isBetween(serialMin, serialMax) && (i == 0 || timeWords.MatchString(c.names[i])):
@@ -148,15 +152,26 @@ func (c *columns) askForTags(stats []columnStats) error {
 	return stop(fault.Field("--tag", "is missing", expected), choices...)
 }
 
-// badValue adds to the error for a cell the way to import the other columns.
-func (t *table) badValue(v valueColumn, err error) error {
+// badValue adds to the error for a cell the ways to read it as a duration, and to import the other columns.
+func (t *table) badValue(v valueColumn, cell string, err error) error {
 	used := t.usedColumns()
-	if len(used.Values) < 2 || used.AreFixed || v.clock != "" {
+	if used.AreFixed || v.clock != "" || v.isDuration {
 		return err
 	}
-	others := used.WithValues(except(used.Values, []string{v.name})...)
-	if ids.MatchString(v.name) || numberNames.MatchString(v.name) || identifierNames.MatchString(v.name) {
-		return stop(err, others.WithTags(v.name).Choice("if "+quote(v.name)+" is a tag"))
+	var choices []guess.Choice
+	if v.mayBeDuration && isDuration(cell) {
+		choices = append(choices, t.durationChoice(t.options, v.at))
 	}
-	return stop(err, others.Choice("to skip the column "+quote(v.name)))
+	others := used.WithValues(except(used.Values, []string{v.name})...)
+	switch {
+	case len(used.Values) < 2:
+	case ids.MatchString(v.name) || numberNames.MatchString(v.name) || identifierNames.MatchString(v.name):
+		choices = append(choices, others.WithTags(v.name).Choice("if "+quote(v.name)+" is a tag"))
+	default:
+		choices = append(choices, others.Choice("to skip the column "+quote(v.name)))
+	}
+	if len(choices) == 0 {
+		return err
+	}
+	return stop(err, choices...)
 }

@@ -40,18 +40,24 @@ func readings(t *testing.T, content string, o samplefile.Options) (all []string)
 	return all
 }
 
+// expectReadings compares the beginning of a table's samples for each choice of its stop.
+func expectReadings(t *testing.T, content string, o samplefile.Options, want ...string) {
+	t.Helper()
+	got := readings(t, content, o)
+	isRight := len(got) == len(want)
+	for i := range min(len(got), len(want)) {
+		isRight = isRight && strings.HasPrefix(got[i], want[i])
+	}
+	if !isRight {
+		t.Errorf("%.300s\n got %.300q\nwant %q", content, got, want)
+	}
+}
+
 func TestEachChoiceReadsTheTable(t *testing.T) {
 	var o samplefile.Options
 	f := func(content string, want ...string) {
 		t.Helper()
-		got := readings(t, content, o)
-		isRight := len(got) == len(want)
-		for i := range min(len(got), len(want)) {
-			isRight = isRight && strings.HasPrefix(got[i], want[i])
-		}
-		if !isRight {
-			t.Errorf("%s\n got %q\nwant %q", content, got, want)
-		}
+		expectReadings(t, content, o, want...)
 	}
 
 	// Times of day in other spellings.

@@ -51,7 +51,7 @@ func (c *columns) checkMidnight(stats []columnStats, o Options, rows [][]string)
 	}
 	for i, k := range stats {
 		name, dates := c.names[i], c.names[c.times[0]]
-		if i == c.times[0] || !k.suggestsClock(name) {
+		if i == c.times[0] || (!k.suggestsClock(name) && !c.numbersHours(stats, i, o, rows)) {
 			continue
 		}
 		problem := "all rows would be at midnight, because " + quote(name) + " is not read as the time of day"
@@ -59,7 +59,7 @@ func (c *columns) checkMidnight(stats []columnStats, o Options, rows [][]string)
 		if keys, isStored := c.storedTags(o); isStored && !slices.Contains(keys, name) && c.isTag(i) {
 			keep.Meaning = "only if no row of this file is stored, and the rows have no time of day"
 		}
-		if unread := unreadCell(rows, i, k.clockDigits()); unread != "" {
+		if unread := unreadCell(rows, i, k.clockDigits()); unread != "" && !k.isHours(name) {
 			return doubt([]guess.Choice{keep}, problem, ". If cells such as ", quote(unread),
 				" are times of day, write them like 17:50")
 		}

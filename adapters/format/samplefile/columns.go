@@ -52,7 +52,7 @@ func (c *columns) isNumber(cell string) bool {
 
 func (c *columns) namesOf(at []int) (names []string) {
 	for _, i := range at {
-		names = append(names, c.names[i])
+		names = append(names, distinctName(c.names, i))
 	}
 	return names
 }
@@ -79,6 +79,8 @@ type valueColumn struct {
 	tags   []metric.Tag // of all its samples
 	isBool bool         // its cells are true and false
 	clock  string       // time of day of all its samples, if rows have only a date
+	// isDuration says that its cells are read as durations, and mayBeDuration that those of the head could be.
+	isDuration, mayBeDuration bool
 	*numberParser
 }
 
@@ -106,6 +108,7 @@ type columnStats struct {
 	amounts                                  int  // cells that are not numeric, but look like money
 	lettered                                 bool // some cell has a letter, even if it marks a missing value
 	steps                                    int  // integers that differ by one from the previous cell
+	course                                   clockCourse
 	distinct                                 map[string]bool
 }
 
@@ -147,6 +150,8 @@ func (c *columns) statsOf(rows [][]string, at int) columnStats {
 			}
 		case isClock(cell):
 			k.clocks++
+			m, _ := parseMoment(cell)
+			k.course.add(m.clock)
 		case looksLikeMoney(cell) || (c.hasIDs && isNegative(cell)):
 			k.amounts++
 		default:
@@ -211,6 +216,13 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 	c := columns{names: l.header, metric: -1, field: -1, roles: make([]role, len(l.header)), hasIDs: hasIDs}
 	c.wide = len(o.Values) == 0 && valueColumnOf(c.names) < 0
 	stats := c.statsOfColumns(l.rows)
+	durationColumns, err := c.find("--duration", o.Durations...)
+	if err != nil {
+		return c, err
+	}
+	for _, at := range durationColumns { // No guess may take them for times of day.
+		stats[at] = columnStats{}
+	}
 	steps := []func([]columnStats, Options) error{c.findTimes, func(stats []columnStats, _ Options) error {
 		return findRoles(&c, stats)
 	}, c.findValues, func(stats []columnStats, o Options) error {
@@ -227,8 +239,10 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 		c.findGaplessTimes(stats)
 		return cmp.Or(
 			c.checkInfluxQL(l, o),
+			c.checkDurationValues(stats, o),
 			c.checkTimeColumn(stats, o, l.rows),
 			c.checkMidnight(stats, o, l.rows),
+			c.checkDoubtfulClock(stats, o),
 			c.checkClockParts(stats, o, l.rows),
 			c.checkEarlierMidnight(o),
 			c.checkValues(stats, o),
@@ -250,7 +264,7 @@ func columnsOf(l layout, o Options, hasIDs bool, findRoles func(*columns, []colu
 			return c, err
 		}
 	}
-	return c, c.checkNames()
+	return c, c.checkNames(stats, o)
 }
 
 // find returns the indexes of the columns that an option names.
@@ -338,9 +352,19 @@ var otherClocks = regexp.MustCompile(
 	`(?i)sun(rise|set)|moon(rise|set)|(sonnen|mond)(auf|unter)gang|^dur$|duration|dauer|elapsed|^sleep$|^pace$|length|^lap|^total|uptime|laufzeit`,
 )
 
-// clockOf returns the first time-of-day column that goes with a date column, or -1. If the dates end in midnight, a
-// column qualifies only by its name. A named one may have mistyped cells, at whose lines the import then stops.
+// clockOf returns the first time-of-day column that goes with a date column and seems to hold no durations, or -1.
 func (c *columns) clockOf(stats []columnStats, dates int) int {
+	for _, at := range c.clocksOf(stats, dates) {
+		if !c.mayBeDuration(stats, at, dates) {
+			return at
+		}
+	}
+	return -1
+}
+
+// clocksOf returns the columns that could have the times of day of a date column. If the dates end in midnight, a
+// column qualifies only by its name. A named one may have mistyped cells, at whose lines the import then stops.
+func (c *columns) clocksOf(stats []columnStats, dates int) (at []int) {
 	midnights := false
 	for cell := range stats[dates].distinct {
 		midnights = midnights || dayOf(cell) != cell
@@ -348,10 +372,10 @@ func (c *columns) clockOf(stats []columnStats, dates int) int {
 	for i, k := range stats {
 		isNamed := clockNames.MatchString(c.names[i])
 		if (isNamed && k.isMostlyClock()) || (k.isClock() && !midnights && !otherClocks.MatchString(c.names[i])) {
-			return i
+			at = append(at, i)
 		}
 	}
-	return -1
+	return at
 }
 
 // isDateOnly reports whether no cell of a column has a time of day other than midnight.
@@ -427,7 +451,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 		return c.askForTags(stats)
 	}
 	if len(at) == 0 {
-		return fault.Field("--value", "is missing", "the columns with numbers: some of "+quoteNames(c.names))
+		return stop(fault.Field("--value", "is missing", "the columns with numbers: some of "+quoteNames(c.names)),
+			c.durationChoices(stats, o)...)
 	}
 	var clocks []int // columns named after times of day
 	if len(c.times) == 1 && isDateOnly(stats[c.times[0]]) {
@@ -454,6 +479,8 @@ func (c *columns) findValues(stats []columnStats, o Options) error {
 	}
 	for _, i := range at {
 		v := valueColumn{at: i, metric: o.Metric, numberParser: &numberParser{name: c.names[i]}}
+		v.isDuration = slices.ContainsFunc(o.Durations, func(name string) bool { return columnOf(c.names, name) == i })
+		v.mayBeDuration = stats[i].hasOnlyDurations()
 		switch series, named := seriesOf(c.names[i]); {
 		case len(clocks) > 1:
 			v.clock = clockStart(c.names[i])
@@ -612,25 +639,6 @@ func (c *columns) findExported(_ []columnStats, o Options) error {
 
 var errNoMetric = fault.Field("--metric", "is missing",
 	"the name of the metric, because the file has no column metric_name")
-
-// checkNames rejects two columns with the same name if it matters which is meant.
-func (c *columns) checkNames() error {
-	for i, name := range c.names {
-		for j := range i {
-			if c.export || name == "" || !strings.EqualFold(name, c.names[j]) {
-				continue
-			}
-			used := func(i int) bool {
-				return slices.Contains(c.times, i) || i == c.metric || c.isValue(i)
-			}
-			if used(i) || used(j) || name == c.names[j] && (slices.Contains(c.tags, i) || slices.Contains(c.tags, j)) {
-				return invalid("the columns %d and %d are both called %s; expected a name for each",
-					j+1, i+1, quote(name))
-			}
-		}
-	}
-	return nil
-}
 
 // quoteNames formats column names for a message.
 func quoteNames(names []string) string {

@@ -27,6 +27,8 @@ func (o Options) Apply(c guess.Choice, zoneOf func(string) (*time.Location, erro
 		case "value":
 			o.advisedValues = except(flag.Values, o.Values)
 			o.Values = flag.Values
+		case "duration":
+			o.Durations = flag.Values
 		case "tag":
 			o.advisedTags = except(flag.Values, o.Tags)
 			o.Tags = flag.Values

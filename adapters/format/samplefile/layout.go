@@ -132,7 +132,8 @@ func layoutOf(head string, o Options) (best layout, err error) {
 // addRows adds those rows of the head from which the roles of the columns are inferred.
 func (l *layout) addRows(rows []row, o Options) {
 	for _, r := range rows {
-		if !l.comments.isComment(r) && (!o.SkipText || !isTextLine(r.cells)) {
+		hasDuration := len(o.Durations) > 0 && slices.ContainsFunc(r.cells, isDuration)
+		if !l.comments.isComment(r) && (!o.SkipText || hasDuration || !isTextLine(r.cells)) {
 			l.rows = append(l.rows, r.cells)
 		}
 	}
@@ -390,7 +391,10 @@ func columnOf(names []string, name string) int {
 	if i := slices.IndexFunc(names, func(c string) bool { return strings.TrimSpace(c) == name }); i >= 0 {
 		return i
 	}
-	return slices.IndexFunc(names, func(c string) bool { return strings.EqualFold(trimmed(c), name) })
+	if i := slices.IndexFunc(names, func(c string) bool { return strings.EqualFold(trimmed(c), name) }); i >= 0 {
+		return i
+	}
+	return numberedColumnOf(names, name)
 }
 
 // ColumnsExcept returns the columns that none of the names of an option means.

@@ -87,7 +87,7 @@ func (t *table) checkMeters() error {
 		}
 		return doubt([]guess.Choice{
 			used.WithoutTags(tags...).Choice("if they are one meter").Deciding(meterTopic),
-			used.Choice("if they are separate meters").Deciding(meterTopic),
+			used.Choice("if it is no meter, such as an order number, or they are separate meters").Deciding(meterTopic),
 		}, quote(name), " rises like one meter, but would be split into several series by ", quoteNames(tags),
 			", so that its increase, delta and rate would be wrong")
 	}

@@ -40,6 +40,7 @@ const weekdays = " mon tue wed thu fri sat sun mo di mi do fr sa so lun mer jeu 
 // parseMoment parses a date, a time of day or both, with their parts in any order. For a span such as 10:00 - 11:00 it
 // returns the start. It returns false for anything else.
 func parseMoment(text string) (m moment, ok bool) {
+	text = respellLogTime(text)
 	text = strings.ReplaceAll(text, "–", " - ") // an en dash is not a minus
 	if from, to, is := strings.Cut(text, " - "); is {
 		end, ok := parseMoment(to)
@@ -116,6 +117,20 @@ func parseMoment(text string) (m moment, ok bool) {
 	}
 	m.defaultToFirstDay()
 	return m, m.parts == 0 && m.month == 0 && m.timed || m.parts == 3 && m.month == 0 || m.parts == 2 && m.month > 0
+}
+
+// respellLogTime removes the colon after the date, and any brackets, from a time as web servers log it:
+// [22/Dec/2024:22:19:43 +0000].
+func respellLogTime(text string) string {
+	const date = len("22/Dec/2024")
+	bare := text
+	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		bare = text[1 : len(text)-1]
+	}
+	if len(bare) <= date || bare[2] != '/' || bare[6] != '/' || bare[date] != ':' {
+		return text
+	}
+	return bare[:date] + " " + bare[date+1:]
 }
 
 // defaultToFirstDay adds the first day to a month such as 2025-11, 11/2025 or Nov 2025.

@@ -120,6 +120,18 @@ func (n *Notes) Add(o Notes, file string) {
 	}
 }
 
+// OnlyTextError returns the error for an input without samples if it has values, which then are all text.
+func (n *Notes) OnlyTextError() error {
+	if n.Strings.Count == 0 {
+		return nil
+	}
+	expected := "numbers"
+	if n.Roles.IsTable() {
+		expected += " in " + quoteNames(n.Roles.Values) + ", or --value with another column"
+	}
+	return invalid("nothing was stored, because every value is text; expected %s", expected)
+}
+
 // union appends the further names that are new.
 func union(names, further []string) []string {
 	for _, name := range further {

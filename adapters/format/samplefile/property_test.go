@@ -20,13 +20,19 @@ func TestTimesRoundTrip(t *testing.T) {
 		date := rapid.SampledFrom([]string{
 			"2006-01-02", "2006/01/02", "20060102T", "02.01.2006", "2.1.2006", "02.01.06", "02/01/2006", "1/2/2006",
 			"01-02-2006", "02-01-06", "2 Jan 2006", "January 2, 2006", "02-Jan-06", "Mon, 02 Jan 2006",
+			"02/Jan/2006:", "[02/Jan/2006:",
 		}).Draw(r, "date")
 		clock := rapid.SampledFrom([]string{
 			"15:04", "15:04:05", "15:04:05.000", "03:04 PM", "3:04:05 pm", "15:04:05 -0700", "15:04 Z07:00",
 		}).Draw(r, "clock")
 		layout, zone := date+" "+clock, time.FixedZone("", 3600*rapid.IntRange(-11, 12).Draw(r, "offset"))
-		if date == "20060102T" {
+		switch date {
+		case "20060102T":
 			layout = "20060102T150405"
+		case "02/Jan/2006:":
+			layout = date + clock
+		case "[02/Jan/2006:":
+			layout = date + clock + "]"
 		}
 		if !strings.Contains(layout, "07") {
 			zone = time.UTC

@@ -31,6 +31,7 @@ type Options struct {
 	Metric              string         // the metric name
 	Header              []string       // names of all columns of a table that has none
 	Times, Values, Tags []string       // names of columns; the tag "" names none, so that none is inferred
+	Durations           []string       // names of further value columns, whose durations are read as seconds
 	ID                  string         // name of the column with event IDs
 	Decimal             byte           // the decimal mark
 	Zone                *time.Location // of times without an offset; nil means the zone in the column name, or UTC
@@ -113,6 +114,7 @@ func (f *File) analyze(head string, o Options) (err error) {
 		o.Format = detectFormat(o.Name, head)
 	}
 	f.Format = o.Format
+	o = o.withDurationsAsValues()
 	o.Tags, f.ConstantTags = splitTags(o, head)
 	switch o.Format {
 	case FormatTable:

@@ -10,6 +10,7 @@ import (
 // findSkipped lists the filled columns that have no role.
 func (c *columns) findSkipped(stats []columnStats, o Options) {
 	var values, tags []string
+	var durationColumns []int
 	for i, k := range stats {
 		name := c.names[i]
 		if k.filled == 0 || slices.Contains(c.times, i) || i == c.metric || c.isValue(i) || c.isTag(i) {
@@ -27,6 +28,8 @@ func (c *columns) findSkipped(stats []columnStats, o Options) {
 			tags = append(tags, name)
 		case !isKey && k.numeric == k.filled && !k.isTimed():
 			values = append(values, name)
+		case k.isSkippedDuration(name):
+			durationColumns = append(durationColumns, i)
 		}
 	}
 	if c.hasIDs { // Naming the tags would change which events are the same.
@@ -38,5 +41,8 @@ func (c *columns) findSkipped(stats []columnStats, o Options) {
 	case len(values) > 0 && o.Metric == "" && c.metric < 0:
 		all := used.WithValues(slices.Concat(used.Values, values)...)
 		c.extensions.Metrics = []guess.Choice{all.Choice("to add the metrics " + quoteNames(values))}
+	}
+	if len(durationColumns) > 0 && o.Metric == "" && c.metric < 0 {
+		c.extensions.Metrics = append(c.extensions.Metrics, c.durationChoice(o, durationColumns...))
 	}
 }

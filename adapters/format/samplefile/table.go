@@ -64,6 +64,7 @@ func newTable(head string, text func() (io.Reader, error), o Options) (*table, e
 // tableOf analyzes a table whose layout is known.
 func tableOf(l layout, text func() (io.Reader, error), o Options) (_ *table, err error) {
 	t := &table{layout: l, options: o, times: &timeParser{}, stringSeries: map[string]bool{}}
+	l.header = withNumberedNames(l.header, o)
 	if l, err = t.withoutIDs(l); err != nil {
 		return nil, err
 	}
@@ -150,10 +151,12 @@ func (t *table) observe(text func() (io.Reader, error)) error {
 			return err
 		}
 		for _, v := range t.values {
-			if cell := strings.TrimSpace(cells[v.at]); !hasNoValue(cell) && !v.isBool && !t.isText(cell, cells) {
-				if err := v.observe(cell, t.rows.first); err != nil {
-					return t.offerSkipping(cells, t.badValue(v, err))
-				}
+			cell := strings.TrimSpace(cells[v.at])
+			if hasNoValue(cell) || v.isBool || v.isDuration || t.isText(cell, cells) {
+				continue
+			}
+			if err := v.observe(cell, t.rows.first); err != nil {
+				return t.offerSkipping(cells, t.badValue(v, cell, err))
 			}
 		}
 		return nil
@@ -212,7 +215,7 @@ func (t *table) checkTexts(text func() (io.Reader, error)) error {
 		t.findKey(cells)
 		if t.stringSeries[string(t.key)] && slices.ContainsFunc(t.values, func(v valueColumn) bool {
 			cell := strings.TrimSpace(cells[v.at])
-			return !hasNoValue(cell) && !t.isWord(cell)
+			return !hasNoValue(cell) && (v.isDuration || !t.isWord(cell))
 		}) {
 			delete(t.stringSeries, string(t.key))
 		}
@@ -312,8 +315,11 @@ func (t *table) skipComment(cells []string) error {
 // isHeader reports whether a row repeats the header, as in concatenated files.
 func (t *table) isHeader(cells []string) bool {
 	at := t.columns.times[0]
-	return at < len(cells) && strings.TrimSpace(cells[at]) == t.names[at] && len(cells) == len(t.names) &&
-		slices.EqualFunc(cells, t.names, func(cell, name string) bool { return strings.TrimSpace(cell) == name })
+	isName := func(cell, name string) bool {
+		cell = strings.TrimSpace(cell)
+		return cell == name || (strings.HasPrefix(name, cell) && numberedColumnOf(cells, name) >= 0)
+	}
+	return at < len(cells) && isName(cells[at], t.names[at]) && slices.EqualFunc(cells, t.names, isName)
 }
 
 // nextHeader reads the header of a further InfluxDB 2 table, whose columns may differ. cells is its first annotation
@@ -440,7 +446,7 @@ func (t *table) read(cells []string) error {
 		}
 		value, err := v.read(cell, line)
 		if err != nil {
-			return t.offerSkipping(cells, t.badValue(v, err))
+			return t.offerSkipping(cells, t.badValue(v, cell, err))
 		}
 		if v.clock != "" {
 			if at, err = t.times.read(dayOf(text)+" "+v.clock, line); err != nil {
@@ -461,7 +467,15 @@ func (t *table) read(cells []string) error {
 }
 
 func (t *table) hasValue(cells []string) bool {
-	return slices.ContainsFunc(t.values, func(v valueColumn) bool { return isNumber(strings.TrimSpace(cells[v.at])) })
+	return t.hasDuration(cells) ||
+		slices.ContainsFunc(t.values, func(v valueColumn) bool { return isNumber(strings.TrimSpace(cells[v.at])) })
+}
+
+// hasDuration reports whether a row has a value in a column that is read as durations.
+func (t *table) hasDuration(cells []string) bool {
+	return slices.ContainsFunc(t.values, func(v valueColumn) bool {
+		return v.isDuration && v.at < len(cells) && isDuration(cells[v.at])
+	})
 }
 
 // keySeparator ends each cell in a key. It does not occur in UTF-8.

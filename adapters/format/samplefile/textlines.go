@@ -51,7 +51,7 @@ func isPrice(cell string) bool {
 // isSkippable reports whether a row is a line of text. With the name of the time column, it begins another table.
 func (t *table) isSkippable(cells []string) bool {
 	name := t.names[t.columns.times[0]]
-	return isTextLine(cells) && (name == "" || columnOf(cells, name) < 0)
+	return isTextLine(cells) && !t.hasDuration(cells) && (name == "" || columnOf(cells, name) < 0)
 }
 
 // offerSkipping adds the choice to skip lines of text to the error for a row, if the row is one.
