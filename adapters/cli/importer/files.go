@@ -150,7 +150,8 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 			"skip-text",
 		}
 	}
-	if !in.IsTable() && in.Format != samplefile.FormatJSON && in.Format != samplefile.FormatParquet { // These have events to tell apart.
+	if !in.IsTable() && in.Format != samplefile.FormatJSON &&
+		in.Format != samplefile.FormatParquet { // These have events to tell apart.
 		tags = o.file.Tags
 	}
 	if !in.IsTable() && in.Format != samplefile.FormatParquet {

@@ -78,7 +78,10 @@ func TestDurationsAsValues(t *testing.T) {
 	f(tracked, "at once: "+seconds)
 	f("date,Duration|2025-03-01,0|2025-03-02,N/A|Total,1:00:00", "at once: 01T00:00 Duration 0")
 	for _, cell := range []string{"1:30", "90", "1 5s", "1,234 ms", "1:75:00", "9999999h"} {
-		f("date;Duration|2025-03-01;1s|2025-03-02;"+cell, "at once: line 3: Duration: is \""+cell+"\"; expected a duration")
+		f(
+			"date;Duration|2025-03-01;1s|2025-03-02;"+cell,
+			"at once: line 3: Duration: is \""+cell+"\"; expected a duration",
+		)
 	}
 	o.SkipText = true
 	f(tracked+"|no answer", "at once: "+seconds)

@@ -28,8 +28,15 @@ func TestDurationsAreNoTimesOfDay(t *testing.T) {
 	}
 	f(daily("Time on Page", "00:01:58", "00:01:07"), "01T00:00 Users 40|02T00:00 Users 50", "01T00:01:58 Users 40")
 	f(daily("Avg. Time on Page", "1:58", "2:07"), "01T00:00 Users 40|02T00:00 Users 50", "01T01:58 Users 40")
-	f(tableOf("Date,Plank,kg", 30, func(i int) string { return fmt.Sprintf("2025-03-%02d,00:00:%02d,70.5", i+1, 20+i) }),
-		"01T00:00 kg", "01T00:00:20 kg")
+	f(
+		tableOf(
+			"Date,Plank,kg",
+			30,
+			func(i int) string { return fmt.Sprintf("2025-03-%02d,00:00:%02d,70.5", i+1, 20+i) },
+		),
+		"01T00:00 kg",
+		"01T00:00:20 kg",
+	)
 	f("Date,Wait,Time,v|2025-03-01,00:01:58,09:30,1.5", "01T09:30 v 1.5", "01T00:01:58 v 1.5")
 	f("Date,Hour,Wait,v|2025-03-01,0,00:01:58,1.5|2025-03-01,9,00:01:00,2.5",
 		"01T00:00 v 1.5|01T09:00 v 2.5", "01T00:01:58 ")
@@ -54,7 +61,11 @@ func TestHoursWithAnyNameAreNotMidnight(t *testing.T) {
 		expectReadings(t, content, o, want...)
 	}
 	hourly := func(name string, first, count int) string {
-		return tableOf("Date,"+name+",v", count, func(i int) string { return fmt.Sprint("2025-03-01,", first+i, ",1.5") })
+		return tableOf(
+			"Date,"+name+",v",
+			count,
+			func(i int) string { return fmt.Sprint("2025-03-01,", first+i, ",1.5") },
+		)
 	}
 	const hours, midnight = "01T00:00 v 1.5|01T01:00 v 1.5|01T02:00 v 1.5", "01T00:00 v{"
 	for _, name := range []string{"Delivery Hour", "OPR_HR", "TradeHour", "Lieferstunde", "Period"} {
