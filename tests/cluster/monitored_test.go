@@ -33,7 +33,8 @@ type monitored struct {
 	config     string // the path of prometheus.yml
 	receiver   string // the URL of the server with the paths /hook, /heartbeat and /unreachable
 	heartbeats atomic.Int64
-	finding    string // what check has found wrong with the notifications
+	finding    string    // what check has found wrong with the notifications
+	lags       *lagWatch // nil unless the test has started one
 	mu         struct {
 		sync.Mutex
 		delivered map[notification][]string // for each delivery, its time and its sender
@@ -70,6 +71,9 @@ func newMonitored(t *testing.T) *monitored {
 	t.Cleanup(func() { // This follows the nodes' logs, so that the end of the output has the cause.
 		if m.finding != "" {
 			t.Log(m.finding)
+		}
+		if m.lags != nil {
+			t.Log(m.lags.stop())
 		}
 	})
 	m.receiver, m.Fleet = server.URL, prepare(t, 2)

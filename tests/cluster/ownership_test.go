@@ -179,10 +179,9 @@ func TestMonitoringUnderRandomFaults(t *testing.T) {
 		"ALERT_WEBHOOK_URL=", "ALERT_WEBHOOK_URL=" + m.receiver + "/unreachable",
 		"PROMETHEUS_CONFIG=", "PROMETHEUS_CONFIG=" + invalid,
 	}
-	faults := []string{"kill", "pause", "cut", "link", "one way"}
 	rounds, faultsPerRound := 1, 2
 	if tier.IsLong() {
-		rounds, faultsPerRound = len(mistakes), len(faults)
+		rounds, faultsPerRound = len(mistakes), len(faultKinds)
 	}
 	for _, n := range m.Nodes {
 		m.configure(n)
@@ -197,16 +196,17 @@ func TestMonitoringUnderRandomFaults(t *testing.T) {
 		must(t, n.Restart(t.Context()))
 		m.awaitWorkersLead()
 	}
+	m.lags = watchLags(t, m.Fleet)
 	since := time.Now()
 	for _, i := range random.Perm(len(mistakes))[:rounds] {
 		wrong := m.Nodes[random.IntN(len(m.Nodes))]
 		t.Logf("%s: %s gets %s", time.Now().Format(time.TimeOnly), wrong.Name, mistakes[i])
 		restart(wrong, mistakes[i])
-		for _, k := range random.Perm(len(faults))[:faultsPerRound] {
+		for _, k := range random.Perm(len(faultKinds))[:faultsPerRound] {
 			order := random.Perm(len(m.Nodes))
 			n, other := m.Nodes[order[0]], m.Nodes[order[1]]
-			t.Logf("%s: %s %s (%s)", time.Now().Format(time.TimeOnly), faults[k], n.Name, other.Name)
-			m.inject(faults[k], n, other, alertPeriod/2)
+			t.Logf("%s: %s %s (%s)", time.Now().Format(time.TimeOnly), faultKinds[k], n.Name, other.Name)
+			m.inject(faultKinds[k], n, other, alertPeriod/2)
 			m.awaitWorkersLead()
 		}
 		if rounds > 1 {
@@ -238,6 +238,9 @@ func TestUpgradeKeepsMonitoring(t *testing.T) {
 	wait(t, alertPeriod)
 	m.check(since, 2) // the release hands over without a pause
 }
+
+// faultKinds are the faults that inject knows.
+var faultKinds = []string{"kill", "pause", "cut", "link", "one way"}
 
 // inject breaks a node, or its link to another one, for a while.
 func (m *monitored) inject(fault string, n, other *fleet.Node, d time.Duration) {
