@@ -79,6 +79,7 @@ type Node struct {
 	Disk        *Disk         // set it before the start to delay the node's fsyncs
 
 	fleet *Fleet
+	cores float64 // see LimitCPU
 	mu    struct {
 		sync.Mutex
 		left chan struct{} // closed when clients must no longer use the node
@@ -299,6 +300,7 @@ func (n *Node) Launch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.Process.LimitCPU(n.cores)
 	n.fleet.mu.Lock()
 	n.fleet.mu.processes[n.Process.PID()] = n.Name
 	n.fleet.mu.Unlock()
@@ -407,6 +409,12 @@ func (n *Node) Wipe() error { return os.RemoveAll(n.Dir) }
 
 // CPU returns the CPU time that the running node has used.
 func (n *Node) CPU() time.Duration { return node.CPUOf(n.Process.PID()) }
+
+// LimitCPU limits the running node to a share of a core, also after a restart. 0 lifts the limit.
+func (n *Node) LimitCPU(cores float64) {
+	n.cores = cores
+	n.Process.LimitCPU(cores)
+}
 
 // Pause waits for d or for the end of ctx, which is an error.
 func Pause(ctx context.Context, d time.Duration) error {

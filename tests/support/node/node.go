@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"sync"
 	"syscall"
@@ -36,6 +35,8 @@ type Process struct {
 	log    *logTail
 	exited chan struct{} // closed when it has ended
 	err    error         // how it ended, valid after exited
+
+	suspension suspension
 }
 
 // Start runs binary with a free port of loopback and data in dataDir, and waits until it is ready.
@@ -134,9 +135,6 @@ func (p *Process) Kill() {
 	_ = p.cmd.Process.Signal(syscall.SIGKILL) // fails only when it has ended already
 	<-p.exited
 }
-
-// Signal sends sig to the server.
-func (p *Process) Signal(sig os.Signal) error { return p.cmd.Process.Signal(sig) }
 
 // Stop sends SIGTERM and returns the server's exit code. After a timeout the server is killed, which is an error.
 func (p *Process) Stop() (code int, err error) {
