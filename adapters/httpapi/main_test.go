@@ -133,7 +133,7 @@ func newRig(tb testing.TB, change func(*Config)) *rig {
 		senders:     inboundmock.NewMockSenders(ctrl),
 		separations: inboundmock.NewMockSeparations(ctrl),
 	}
-	rg.senders.EXPECT().Separation(gomock.Any()).AnyTimes()
+	rg.senders.EXPECT().EntriesOf(gomock.Any()).AnyTimes()
 	rg.senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes()
 	rg.senders.EXPECT().TagDatabase(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
 	config := Config{

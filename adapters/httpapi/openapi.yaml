@@ -1729,6 +1729,7 @@ paths:
                         scope: {type: string}
                         database: {type: string}
                         metric: {type: string}
+                        selector: {type: string, description: The series to which the entry applies; missing means all}
                         by: {type: string, enum: [attributes, start_time, database]}
                         mixed_from: {type: string, format: date-time}
                         mixed_to: {type: string, format: date-time}
@@ -1738,6 +1739,9 @@ paths:
       operationId: removeSeparatedSenders
       tags: [Cluster]
       summary: Give separated senders their original series, until they collide again
+      description: >-
+        Running OpenTelemetry processes keep the labels of their cumulative points until they restart; that needs format
+        level 9. The counters of a database jump once.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}, example: id-of-GET-senders}
       responses:

@@ -2,6 +2,8 @@ package senders
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/raftmetrics/raftmetrics/application/ingest"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -16,38 +18,51 @@ const (
 )
 
 // TagDatabase implements inbound.Senders.
-func (s *Service) TagDatabase(ctx context.Context, database string, observations []metric.Observation) error {
+func (s *Service) TagDatabase(
+	ctx context.Context, database string, observations []metric.Observation,
+) (rejected []int, _ error) {
 	if database == "" {
-		return nil
+		return nil, nil
 	}
 	permission, err := inbound.PermissionOf(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := s.separate(ctx, s.observeDatabase(permission.Writes, database, observations)); err != nil {
-		return err
+	found, mixed := s.observeDatabase(permission.Writes, database, observations)
+	if err := s.separate(ctx, permission.Writes, found); err != nil {
+		return nil, err
 	}
-	if !s.list().HasDatabase(database) {
-		return nil
+	list := s.list()
+	if !list.HasDatabase(database) && len(mixed) == 0 {
+		return nil, nil
 	}
+	applied := map[sender.Identity]sender.Entry{}
 	for i, o := range observations {
-		if s.Separation(sender.DatabaseKey(database, o.Series().Name().String())).By == sender.None {
+		series := o.Series()
+		entry := list.Find(sender.DatabaseKey(database, series.Name().String()), series)
+		if entry.By == sender.None {
+			if len(mixed) > 0 && mixed[series.KeyHash()] {
+				rejected = append(rejected, i)
+			}
 			continue
 		}
+		applied[entry.Identity()] = entry
 		// A series at the limit of its tags stays as it is.
-		if tagged, err := withDatabase(o.Series(), database); err == nil {
+		if tagged, err := withDatabase(series, database); err == nil {
 			observations[i] = o.In(tagged)
 		}
 	}
-	return nil
+	s.NoteApplied(ctx, slices.Collect(maps.Values(applied)))
+	return rejected, nil
 }
 
-// observeDatabase returns the entries that a write shows to be missing.
+// observeDatabase returns the entries that a write shows to be missing, and the key hashes of the series in which the
+// write would be mixed without them.
 func (s *Service) observeDatabase(
 	writable metric.Part, database string, observations []metric.Observation,
-) (found []sender.Entry) {
+) (found []sender.Entry, mixed map[uint64]bool) {
 	list := s.list()
-	now := metric.Timestamp(s.config.Clock.Now().UnixMicro())
+	now := s.now()
 	s.databases.Lock()
 	defer s.databases.Unlock()
 	if s.databases.removals != list.Removals() {
@@ -56,25 +71,33 @@ func (s *Service) observeDatabase(
 	}
 	number, isOnly := s.databases.Begin(database)
 	if isOnly {
-		return nil
+		return nil, nil
 	}
 	s.databases.HasPeers = len(s.config.Members.NodeIDs()) > 1
 	hasEntries := list.HasDatabase(database)
+	mixed = map[uint64]bool{}
+	isFound := map[sender.Key]bool{}
 	for i := range observations {
 		series := observations[i].Series()
 		hash := ingest.KeyHash(series)
 		if !s.databases.IsContested(number, hash) || !writable.Has(series) {
 			continue
 		}
-		if hasEntries && list.Find(sender.DatabaseKey(database, series.Name().String())).By != sender.None {
+		if hasEntries && list.Find(sender.DatabaseKey(database, series.Name().String()), series).By != sender.None {
 			continue
 		}
-		entry, isShared := s.databases.Observe(number, hash, observations[i].At(now))
-		if isShared && list.Find(entry.Key).By == sender.None {
-			found = append(found, entry)
+		entries, isMixed := s.databases.Observe(number, hash, observations[i].At(now))
+		if isMixed {
+			mixed[series.KeyHash()] = true
+		}
+		for _, entry := range entries {
+			if !isFound[entry.Key] && list.Find(entry.Key, series).By == sender.None {
+				isFound[entry.Key] = true
+				found = append(found, entry)
+			}
 		}
 	}
-	return found
+	return found, mixed
 }
 
 func withDatabase(series metric.Series, database string) (metric.Series, error) {

@@ -22,7 +22,7 @@ const (
 // Find describes the senders that are separated and still in use, or returns "".
 func (s *Service) Find() string {
 	list := s.list()
-	inUse := s.inUse(list.List)
+	inUse := s.inUse(&list.List)
 	if len(inUse) == 0 {
 		return ""
 	}
@@ -30,7 +30,7 @@ func (s *Service) Find() string {
 	for _, e := range inUse[:min(len(inUse), namedMax)] {
 		named = append(
 			named,
-			fmt.Sprintf("%v, whose samples from %v to %v may be mixed", e.Key, e.MixedFrom, e.MixedTo),
+			fmt.Sprintf("%v, whose samples from %v to %v may be mixed", e, e.MixedFrom, e.MixedTo),
 		)
 	}
 	if more := len(inUse) - len(named); more > 0 {
@@ -43,21 +43,22 @@ func (s *Service) Find() string {
 	if slices.ContainsFunc(inUse, func(e sender.Entry) bool { return e.Database != "" }) {
 		message += " Give the senders of each database a tag of their own."
 	}
-	if list.IsFull() {
-		message += " The list is full, so no further senders are separated: remove entries."
+	if slices.ContainsFunc(inUse, func(e sender.Entry) bool { return list.IsFullFor(e.Within) }) {
+		message += " The list is full for some tokens, so further points that would be mixed are rejected: " +
+			"remove entries."
 	}
 	return message + " raftmetrics senders lists them"
 }
 
 // inUse returns the entries that Find names, newest first.
-func (s *Service) inUse(list sender.List) (entries []sender.Entry) {
+func (s *Service) inUse(list *sender.List) (entries []sender.Entry) {
 	now, uptime := s.config.Clock.Now(), s.config.Clock.Monotonic()
 	s.applied.Lock()
 	defer s.applied.Unlock()
-	maps.DeleteFunc(s.applied.at, func(_ sender.Key, at time.Duration) bool { return uptime-at > appliedFor })
+	maps.DeleteFunc(s.applied.at, func(_ sender.Identity, at time.Duration) bool { return uptime-at > appliedFor })
 	for _, e := range slices.Backward(list.Entries()) {
-		_, isApplied := s.applied.at[e.Key]
-		if isApplied || list.IsFull() || now.Sub(e.MixedTo.Time()) < newFor {
+		_, isApplied := s.applied.at[e.Identity()]
+		if isApplied || list.IsFullFor(e.Within) || now.Sub(e.MixedTo.Time()) < newFor {
 			entries = append(entries, e)
 		}
 	}

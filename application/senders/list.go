@@ -2,11 +2,11 @@ package senders
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/sender"
@@ -25,24 +25,9 @@ var (
 	errChanged  = fault.New(fault.Conflict, "document_changed", "")
 	errNotFound = fault.New(fault.NotFound, "separation_not_found",
 		"no separated senders have this ID; GET /senders lists those that are")
-)
-
-// These types are the stored form of the list.
-type (
-	listJSON struct {
-		Entries  []entryJSON `json:"entries"`
-		Removals uint64      `json:"removals,omitzero"`
-	}
-	entryJSON struct {
-		Job       string `json:"job,omitzero"`
-		Instance  string `json:"instance,omitzero"`
-		Scope     string `json:"scope,omitzero"`
-		Database  string `json:"database,omitzero"`
-		Metric    string `json:"metric,omitzero"`
-		By        uint8  `json:"by"`
-		MixedFrom int64  `json:"from"`
-		MixedTo   int64  `json:"to"`
-	}
+	errRemovalBelowLevel = fault.Newf(fault.Conflict, "upgrade_needed",
+		"removing this entry needs format level %d, or running processes would count their totals twice; "+
+			"run raftmetrics upgrade once all nodes have this version", cluster.SendersLevel)
 )
 
 // storedList is the list as this node knew it before stale was closed.
@@ -84,7 +69,7 @@ func isClosed(c <-chan struct{}) bool {
 
 // update stores the list that change returns, unless it reports no change. change is called again if another node was
 // faster.
-func (s *Service) update(ctx context.Context, change func(sender.List) (sender.List, bool)) error {
+func (s *Service) update(ctx context.Context, change func(*sender.List) (sender.List, bool)) error {
 	ctx, cancel := context.WithTimeout(ctx, updateMax)
 	defer cancel()
 	select {
@@ -95,11 +80,11 @@ func (s *Service) update(ctx context.Context, change func(sender.List) (sender.L
 	}
 	for {
 		known := s.list()
-		next, changed := change(known.List)
+		next, changed := change(&known.List)
 		if !changed {
 			return nil
 		}
-		content, err := encode(next)
+		content, err := encode(next.WithoutExpired(s.now()))
 		if err != nil {
 			return err
 		}
@@ -115,17 +100,20 @@ func (s *Service) update(ctx context.Context, change func(sender.List) (sender.L
 	}
 }
 
-// separate adds entries to the list. Where that can never succeed, as in a full list, it returns no error: the samples
-// are then stored as they are.
-func (s *Service) separate(ctx context.Context, found []sender.Entry) error {
+// separate adds entries to the list, for the series that their writer may write. Where that can never succeed, as in a
+// full list, it returns no error: the caller then finds them missing.
+func (s *Service) separate(ctx context.Context, writable metric.Part, found []sender.Entry) error {
 	if len(found) == 0 {
 		return nil
 	}
-	err := s.update(ctx, func(l sender.List) (sender.List, bool) { return l.With(found) })
-	if kind := fault.KindOf(
-		err,
-	); err == nil || kind == fault.Exhausted || kind == fault.Conflict ||
-		kind == fault.Invalid {
+	if s.config.Members.FormatLevel() >= cluster.SendersLevel {
+		for i := range found {
+			found[i].Within = writable
+		}
+	}
+	err := s.update(ctx, func(l *sender.List) (sender.List, bool) { return l.With(found) })
+	kind := fault.KindOf(err)
+	if err == nil || kind == fault.Exhausted || kind == fault.Invalid {
 		return nil
 	}
 	return fault.Wrap(err, fault.Unavailable, "senders_not_separated",
@@ -145,47 +133,19 @@ func (s *Service) RemoveSeparation(ctx context.Context, id string) error {
 	if err := s.config.Documents.Fence(ctx); err != nil {
 		return err
 	}
+	leavesRemnant := slices.ContainsFunc(s.list().Entries(), func(e sender.Entry) bool {
+		return e.Database == "" && e.ID() == id
+	})
+	if leavesRemnant && s.config.Members.FormatLevel() < cluster.SendersLevel {
+		return errRemovalBelowLevel
+	}
 	found := false
-	err := s.update(ctx, func(l sender.List) (sender.List, bool) {
-		l, found = l.Without(id)
-		return l, found
+	err := s.update(ctx, func(l *sender.List) (next sender.List, _ bool) {
+		next, found = l.Without(id, s.now())
+		return next, found
 	})
 	if err == nil && !found {
 		return errNotFound
 	}
 	return err
-}
-
-func encode(l sender.List) ([]byte, error) {
-	stored := listJSON{Removals: l.Removals()}
-	for _, e := range l.Entries() {
-		stored.Entries = append(stored.Entries, entryJSON{
-			Job: e.Job, Instance: e.Instance, Scope: e.Scope, Database: e.Database, Metric: e.Metric,
-			By: uint8(e.By), MixedFrom: int64(e.MixedFrom), MixedTo: int64(e.MixedTo),
-		})
-	}
-	content, err := json.Marshal(stored)
-	if err != nil {
-		return nil, fmt.Errorf("encode the separated senders: %w", err)
-	}
-	return content, nil
-}
-
-func decode(content []byte) (sender.List, error) {
-	var stored listJSON
-	if err := json.Unmarshal(content, &stored); err != nil {
-		return sender.List{}, fmt.Errorf("decode the separated senders: %w", err)
-	}
-	entries := make([]sender.Entry, len(stored.Entries))
-	for i, e := range stored.Entries {
-		entries[i] = sender.Entry{
-			Key: sender.Key{Job: e.Job, Instance: e.Instance, Scope: e.Scope, Database: e.Database, Metric: e.Metric},
-			By: sender.Separation(
-				e.By,
-			),
-			MixedFrom: metric.Timestamp(e.MixedFrom),
-			MixedTo:   metric.Timestamp(e.MixedTo),
-		}
-	}
-	return sender.NewList(entries, stored.Removals), nil
 }

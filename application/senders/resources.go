@@ -47,19 +47,22 @@ func (s *Service) Compare(ctx context.Context, probes []inbound.SenderProbe) (re
 
 	var found []sender.Entry
 	for k, v := range verdicts {
-		if p := &probes[indexes[k]]; v.Needs != sender.None {
+		p := &probes[indexes[k]]
+		if v.Needs != sender.None && s.list().Find(p.Key, p.Series).By < v.Needs {
 			found = append(found, sender.Entry{Key: p.Key, By: v.Needs, MixedFrom: v.SharedFrom, MixedTo: p.At})
 		}
 	}
-	if err := s.separate(ctx, found); err != nil {
+	if err := s.separate(ctx, permission.Writes, found); err != nil {
 		return result, err
 	}
 	list := s.list()
 	for k, v := range verdicts {
 		p := &probes[indexes[k]]
-		switch entry := list.Find(p.Key); {
+		switch entry := list.Find(p.Key, p.Series); {
 		case entry.By > p.Applied:
 			result.Separated = append(result.Separated, entry)
+		case v.Needs != sender.None:
+			result.Rejected = append(result.Rejected, indexes[k])
 		case v.IsShared:
 			result.Shared = append(result.Shared, indexes[k])
 		}

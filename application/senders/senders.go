@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/sender"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -24,6 +25,8 @@ type Members interface {
 	NodeIDs() []cluster.NodeID
 	// Silent reports whether a node has not been heard of lately.
 	Silent(id cluster.NodeID) bool
+	// FormatLevel returns the level whose formats the cluster writes.
+	FormatLevel() cluster.FormatLevel
 }
 
 // Config configures a Service. All fields are required.
@@ -53,24 +56,16 @@ type Service struct {
 	}
 	applied struct {
 		sync.Mutex
-		at map[sender.Key]time.Duration // the monotonic time of the last write with a listed key
+		at          map[sender.Identity]time.Duration // the monotonic time of the last write that an entry applied to
+		nextRenewal time.Duration                     // the earliest monotonic time for the next renewal of remnants
 	}
 }
 
 // New returns the service of a node.
 func New(config Config) *Service {
 	s := &Service{config: config, updating: make(chan struct{}, 1)}
-	s.applied.at = map[sender.Key]time.Duration{}
+	s.applied.at = map[sender.Identity]time.Duration{}
 	return s
 }
 
-// Separation implements inbound.Senders.
-func (s *Service) Separation(key sender.Key) sender.Entry {
-	entry := s.list().Find(key)
-	if entry.By != sender.None {
-		s.applied.Lock()
-		defer s.applied.Unlock()
-		s.applied.at[entry.Key] = s.config.Clock.Monotonic()
-	}
-	return entry
-}
+func (s *Service) now() metric.Timestamp { return metric.Timestamp(s.config.Clock.Now().UnixMicro()) }

@@ -31,6 +31,7 @@ type world struct {
 	nodes    []*senders.Service
 	ids      []cluster.NodeID
 	uptime   time.Duration
+	level    cluster.FormatLevel
 	document outbound.Document
 	changed  chan struct{}
 	putError error
@@ -43,6 +44,8 @@ func (w *world) NodeIDs() []cluster.NodeID { return w.ids }
 func (*world) Silent(cluster.NodeID) bool  { return false }
 func (w *world) Now() time.Time            { return time.Unix(9000, 0).Add(w.uptime) }
 func (w *world) Monotonic() time.Duration  { return w.uptime }
+
+func (w *world) FormatLevel() cluster.FormatLevel { return w.level }
 
 func (w *world) put(_ context.Context, d outbound.Document) (outbound.Document, error) {
 	if race := w.race; race != nil {
@@ -64,7 +67,7 @@ func (w *world) put(_ context.Context, d outbound.Document) (outbound.Document, 
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{t: t, changed: make(chan struct{})}
+	w := &world{t: t, level: cluster.SendersLevel, changed: make(chan struct{})}
 	ctrl, anything := gomock.NewController(t), gomock.Any()
 	documents := outboundmock.NewMockDocuments(ctrl)
 	documents.EXPECT().Fence(anything).AnyTimes()
@@ -165,7 +168,9 @@ func TestSendersOfDifferentGatewaysAreListedAndRemoved(t *testing.T) {
 		t.Errorf("/health has %q", got)
 	}
 	w.uptime += 2 * time.Hour
-	if w.nodes[1].Separation(key).By != sender.ByStartTime || w.nodes[1].Find() == "" || w.nodes[0].Find() != "" {
+	entries := w.nodes[1].EntriesOf(key)
+	w.nodes[1].NoteApplied(t.Context(), entries)
+	if entries[0].By != sender.ByStartTime || w.nodes[1].Find() == "" || w.nodes[0].Find() != "" {
 		t.Errorf("only the node that applies the entry should name it: %q, %q", w.nodes[1].Find(), w.nodes[0].Find())
 	}
 	w.uptime += time.Hour
@@ -173,11 +178,11 @@ func TestSendersOfDifferentGatewaysAreListedAndRemoved(t *testing.T) {
 		t.Errorf("after the job has got IDs: %q", got)
 	}
 
-	w.must(w.nodes[2].RemoveSeparation(unrestricted(t), key.ID()))
+	w.must(w.nodes[2].RemoveSeparation(unrestricted(t), entries[0].ID()))
 	_, err := w.nodes[2].Compare(unrestricted(t), w.probe("shop", 20, 9050, 100_060))
 	w.must(err)
 	w.expectListed("")
-	if err := w.nodes[2].RemoveSeparation(unrestricted(t), key.ID()); fault.KindOf(err) != fault.NotFound {
+	if err := w.nodes[2].RemoveSeparation(unrestricted(t), entries[0].ID()); fault.KindOf(err) != fault.NotFound {
 		t.Errorf("a second removal: %v", err)
 	}
 }
@@ -192,6 +197,72 @@ func TestOnlyPermittedWritesAreEvidence(t *testing.T) {
 	w.expectListed("mine")
 }
 
+func TestEntryHasTheSelectorOfItsTokenFromLevel9On(t *testing.T) {
+	for level, want := range map[cluster.FormatLevel]string{
+		8: `[job "mine" metric "orders" of database "staging"]`,
+		9: `[job "mine" within {job="mine"} metric "orders" of database "staging" within {job="mine"}]`,
+	} {
+		w := newWorld(t)
+		w.level = level
+		_, err := w.collide(restrictedTo(t, "mine"), "mine")
+		w.must(err)
+		w.takeTurns(restrictedTo(t, "mine"), `orders{job="mine"}`)
+		if entries, err := w.nodes[0].Separations(t.Context()); err != nil || fmt.Sprint(entries) != want {
+			t.Errorf("level %d: %v (%v), want %s", level, entries, err, want)
+		}
+		batch := make([]metric.Observation, 2)
+		for i, key := range []string{`orders{job="mine"}`, `orders{job="other"}`} {
+			batch[i], err = metric.NewObservation(w.series(key), 1)
+			w.must(err)
+		}
+		_, err = w.nodes[1].TagDatabase(unrestricted(t), "staging", batch)
+		_, isOwnTagged := batch[0].Series().Tags().Get("db")
+		_, isOtherTagged := batch[1].Series().Tags().Get("db")
+		if err != nil || !isOwnTagged || isOtherTagged != (level == 8) {
+			t.Errorf("level %d: another token writes %s and %s (%v)",
+				level, batch[0].Series().Key(), batch[1].Series().Key(), err)
+		}
+	}
+}
+
+func TestRemovalLeavesARemnantWhileItIsApplied(t *testing.T) {
+	w := newWorld(t)
+	w.level = 8
+	_, err := w.collide(unrestricted(t), "shop")
+	w.must(err)
+	w.takeTurns(unrestricted(t), "orders")
+	job, database := sender.Entry{
+		Key: sender.Key{Job: "shop"},
+	}, sender.Entry{
+		Key: sender.DatabaseKey("staging", "orders"),
+	}
+	w.must(w.nodes[0].RemoveSeparation(t.Context(), database.ID()))
+	err = w.nodes[0].RemoveSeparation(t.Context(), job.ID())
+	if err == nil || fault.From(err).Code() != "upgrade_needed" {
+		t.Errorf("a removal at level 8: %v", err)
+	}
+	w.level = cluster.SendersLevel
+	w.must(w.nodes[0].RemoveSeparation(t.Context(), job.ID()))
+	w.expectListed("")
+
+	revision := w.document.Revision
+	for range 40 * 24 {
+		w.nodes[1].NoteApplied(t.Context(), w.nodes[1].EntriesOf(job.Key))
+		w.uptime += time.Hour
+	}
+	if left, puts := w.nodes[2].EntriesOf(job.Key), w.document.Revision-revision; len(left) != 1 || puts > 40 {
+		t.Errorf("after 40 days of use: %v, with %d changes of the list", left, puts)
+	}
+	if got := w.nodes[1].Find(); got != "" {
+		t.Errorf("/health has %q", got)
+	}
+	w.uptime += 32 * 24 * time.Hour
+	w.takeTurns(unrestricted(t), "orders")
+	if left := w.nodes[2].EntriesOf(job.Key); len(left) > 0 || strings.Contains(string(w.document.Content), "shop") {
+		t.Errorf("after a month without use: %v, in %s", left, w.document.Content)
+	}
+}
+
 func TestWriteFailsUntilItsSendersAreListed(t *testing.T) {
 	w := newWorld(t)
 	w.putError = errors.New("no leader")
@@ -199,8 +270,8 @@ func TestWriteFailsUntilItsSendersAreListed(t *testing.T) {
 		t.Errorf("%v, want the advice to retry", err)
 	}
 	w.putError = cluster.ErrConfigObjectsFull
-	if c, err := w.collide(unrestricted(t), "shop"); err != nil || len(c.Shared) != 1 {
-		t.Errorf("%+v, %v, want a write that reports the collision", c, err)
+	if c, err := w.collide(unrestricted(t), "shop"); err != nil || len(c.Rejected) != 1 {
+		t.Errorf("%+v, %v, want a write without the colliding sender", c, err)
 	}
 	w.putError = nil
 	w.race = func() { w.takeTurns(unrestricted(t), "orders") } // on another node
@@ -216,9 +287,13 @@ func TestFullListIsNamed(t *testing.T) {
 		probes = append(probes, w.probe(strconv.Itoa(i), 10, 8980, 1)[0], w.probe(strconv.Itoa(i), 20, 8990, 2)[0])
 	}
 	c, err := w.nodes[0].Compare(unrestricted(t), probes)
-	if got := w.nodes[0].Find(); err != nil || len(c.Shared) != 1 || !strings.Contains(got, "995 more") ||
+	if got := w.nodes[0].Find(); err != nil || len(c.Rejected) != 1 || !strings.Contains(got, "995 more") ||
 		!strings.Contains(got, "full") {
-		t.Errorf("%d remain shared (%v), and /health has %q", len(c.Shared), err, got)
+		t.Errorf("%d are rejected (%v), and /health has %q", len(c.Rejected), err, got)
+	}
+	const want = `orders cpu{host="prod"} rejected cpu{host="staging"}`
+	if got := strings.Join(w.takeTurns(unrestricted(t), "orders"), " "); got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }
 
@@ -251,8 +326,13 @@ func (w *world) takeTurns(ctx context.Context, key string) (keys []string) {
 		shared, errShared := metric.NewObservationAt(w.series(key), metric.Timestamp(i/2), float64(i))
 		own, errOwn := metric.NewObservation(w.series(fmt.Sprintf("cpu{host=%q}", database)), float64(i))
 		batch := []metric.Observation{shared, own}
-		w.must(errors.Join(errShared, errOwn, w.nodes[0].TagDatabase(ctx, database, batch)))
-		keys = append(keys, batch[0].Series().Key(), batch[1].Series().Key())
+		rejected, err := w.nodes[0].TagDatabase(ctx, database, batch)
+		w.must(errors.Join(errShared, errOwn, err))
+		written := []string{batch[0].Series().Key(), batch[1].Series().Key()}
+		for _, i := range rejected {
+			written[i] = "rejected"
+		}
+		keys = append(keys, written...)
 	}
 	return keys[len(keys)-4:]
 }

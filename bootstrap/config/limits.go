@@ -43,6 +43,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -69,6 +70,8 @@ var writeLimits = []limit{
 	{"data points in a body of OTLP", otlp.PointsMax, otlp.ErrTooManyParts},
 	{"labels of all samples in a body of OTLP", ByteSize(otlp.LabelBytesMax), otlp.ErrTooManyLabels},
 	{"buckets of a histogram in OTLP", otlp.BucketsMax, otlp.ErrTooManyBuckets},
+	{"separated senders without a selector, and again with one", sender.EntriesMax, inbound.ErrSeparationsFull},
+	{"separated senders with one selector", sender.EntriesPerSelectorMax, inbound.ErrSeparationsFull},
 	{"a metric name, bytes", metric.NameBytesMax, errArgument},
 	{"tags of a series", metric.TagsMax, errArgument},
 	{"bytes of an event ID", metric.EventIDBytesMax, errArgument},

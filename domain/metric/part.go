@@ -31,6 +31,7 @@ const PartMatchersMax = MatchersMax / 4
 type Part struct {
 	names, tags Matchers // names holds the matchers on NameKey
 	about       Matchers // both combined for reserved metrics, with names on AboutTag
+	text        string   // see String
 	fingerprint uint64   // of the matchers; 0 only in the zero Part
 }
 
@@ -58,6 +59,7 @@ func NewPart(list []Matcher) (Part, error) {
 	if p.tags, err = NewSelection(tags); err != nil {
 		return Part{}, err
 	}
+	p.text = Selector{Names: p.names, Matchers: p.tags}.String()
 	p.about, err = NewSelection(about)
 	return p, err
 }
@@ -71,6 +73,12 @@ func fingerprintOf(list []Matcher) uint64 {
 
 // IsAll reports whether p has every series.
 func (p Part) IsAll() bool { return p.about.IsZero() }
+
+// String returns the selector of p in PromQL, or "" if p has every series.
+func (p Part) String() string { return p.text }
+
+// Matchers returns the list from which NewPart builds p again.
+func (p Part) Matchers() []Matcher { return append(p.names.List(), p.tags.List()...) }
 
 // of returns which series of a metric are in p, false if none can be.
 func (p Part) of(name Metric) (which Matchers, some bool) {
@@ -99,6 +107,12 @@ func (p Part) Has(s Series) bool {
 		lazy.Within = p.fingerprint
 	}
 	return has
+}
+
+// HasFunc is Has for callers that have not built the series. valueOf returns the value of a tag, and whether it is set.
+func (p Part) HasFunc(name string, valueOf func(key string) (string, bool)) bool {
+	which, some := p.of(Metric{text: name})
+	return some && which.MatchFunc(valueOf)
 }
 
 // matchNothing selects no series.

@@ -2,6 +2,7 @@ package sender
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,20 +10,17 @@ import (
 )
 
 const (
-	// databasesMax and contestedMax bound what Databases remembers, to about 30 MiB with its slots.
+	// databasesMax and contestedMax bound what Databases remembers, to about 50 MiB with its slots. contestedMax is for
+	// the series, and separately for their pairs.
 	databasesMax = 10_000
 	contestedMax = 200_000
 	slotCount    = 1 << 21
 	// mixed is the content of a slot that several databases have written.
 	mixed = math.MaxUint16
-	// turnsMin is how often a series must change its database. A renaming changes it once, and a batch that a mirror
-	// has lost twice.
-	turnsMin = 3
-	// turnsOfCountersMin is how often two counters must do so if other nodes may get some of their writes. The chance
-	// that a mirrored gauge looks like them for so long is below 1e-12.
-	turnsOfCountersMin = 16
-	// turnIdleMax is the time without a turn after which earlier ones no longer count.
-	turnIdleMax = 48 * time.Hour
+	// pairsPerSeriesMax bounds the pairs that a sample is compared with. Further ones are added as these end.
+	pairsPerSeriesMax = 64
+	// pairIdleMax is the time without a turn after which a pair gives its place to another one.
+	pairIdleMax = time.Hour
 )
 
 // Databases finds the series that are written under several database names in turns, with different values. A name that
@@ -37,59 +35,25 @@ type Databases struct {
 	names   []string          // in the order of their first writes, from 1 on
 	// slots has, by the hash of a series, the number of the only database that has written it. Most series end here.
 	slots     []uint16
-	contested map[uint32]turn // by the hash of a series in a mixed slot
+	contested map[uint32]*contest // by the hash of a series in a mixed slot
+	pairs     int                 // in all of contested
 }
 
-// turn is the database that writes a series at present, with a point that a mirror would repeat.
-type turn struct {
+// contest is a series that several databases may write.
+type contest struct {
 	keyHash uint64 // tells series with equal hashes apart
-	at      metric.Timestamp
-	value   float64
-	began   metric.Timestamp // this turn
-	since   metric.Timestamp // the first of the turns
-	// valueBefore is the last value of the database before. turnsOfCounters counts the turns in which both databases
-	// kept to levels of their own, as two counters do.
-	valueBefore float64
-
-	database, before, first uint16
-	turns, turnsOfCounters  uint8
-	isAwaited               bool // another database has older points, and will reach this one
-	hasConflict             bool // two databases had different values for one timestamp
-}
-
-// take makes a sample of another database, with another value, begin the next turn. last is the turn that it ends.
-func (t *turn) take(last turn) {
-	if t.at-last.began > micros(turnIdleMax) {
-		t.turns = 0
-	}
-	switch t.turns {
-	case 0:
-		t.since = last.at
-		t.turnsOfCounters = 0
-		t.hasConflict = false
-	case 1: // The round that made the series contested was not observed.
-		t.since -= t.at - t.since
-	}
-	// The higher counter rises, and the lower one neither falls nor reaches it.
-	isHigher := t.value > last.valueBefore && last.valueBefore > last.value
-	isLower := last.value > t.value && t.value >= last.valueBefore
-	t.turnsOfCounters = min(t.turnsOfCounters+1, turnsOfCountersMin)
-	if t.database != last.before || (!isHigher && !isLower) {
-		t.turnsOfCounters = 0
-	}
-	t.turns = min(t.turns+1, turnsMin)
-	t.hasConflict = t.hasConflict || t.at == last.at
-	t.began = t.at
-	t.before = last.database
-	t.valueBefore = last.value
+	// last is the last point of a database that needs no entry, and anchor that of the earliest such database.
+	last, anchor point
+	pairs        []pair // see contest.observe
 }
 
 // Begin notes a write to a database, and returns its number. The samples need to be observed only if it is not the
 // only one.
 func (d *Databases) Begin(name string) (number uint16, isOnly bool) {
-	if d.numbers == nil || len(d.names) > databasesMax || len(d.contested) >= contestedMax {
+	if d.numbers == nil || len(d.names) > databasesMax || max(len(d.contested), d.pairs) >= contestedMax {
 		*d = Databases{
-			HasPeers: d.HasPeers, numbers: map[string]uint16{}, names: make([]string, 1), contested: map[uint32]turn{},
+			HasPeers: d.HasPeers, numbers: map[string]uint16{}, names: make([]string, 1),
+			contested: map[uint32]*contest{},
 		}
 	}
 	name = truncate(name)
@@ -118,35 +82,97 @@ func (d *Databases) IsContested(number uint16, hash uint32) bool {
 	return true
 }
 
-// Observe notes a sample of a contested series. If two databases take turns in it, it returns the entry for the one
-// that began later.
-func (d *Databases) Observe(number uint16, hash uint32, s metric.Sample) (_ Entry, found bool) {
-	last, known := d.contested[hash]
-	next := last
-	next.at = s.Timestamp()
-	next.value = s.Value()
-	next.database = number
-	next.isAwaited = false
-	switch {
-	case known && last.database == number:
-		if last.isAwaited || next.at < last.at {
-			return Entry{}, false
+// Observe notes a sample of a contested series. It returns the entries of the databases that it shows to take turns
+// with another one. isMixed says that the sample's own database needs an entry. That is reported for each of its further
+// samples too, until the other database stops; the caller omits the samples of a database that has an entry.
+func (d *Databases) Observe(number uint16, hash uint32, s metric.Sample) (found []Entry, isMixed bool) {
+	arriving := point{database: number, at: s.Timestamp(), value: s.Value()}
+	c := d.contested[hash]
+	if c != nil {
+		d.pairs -= len(c.pairs)
+	}
+	if c == nil || c.keyHash != s.Series().KeyHash() {
+		d.contested[hash] = &contest{keyHash: s.Series().KeyHash(), last: arriving, anchor: arriving}
+		return nil, false
+	}
+	for _, p := range c.observe(arriving, d.HasPeers) {
+		key := DatabaseKey(d.names[p.separated], s.Series().Name().String())
+		found = append(found, Entry{Key: key, By: ByAttributes, MixedFrom: p.since, MixedTo: p.began})
+	}
+	d.pairs += len(c.pairs)
+	return found, c.isSeparated(number)
+}
+
+// observe compares a point with those of the other databases. It returns the pairs that the point shows to collide, and
+// the one that has separated its database before.
+func (c *contest) observe(arriving point, hasPeers bool) (colliding []pair) {
+	// The pairs with the anchor find all databases at once. The others find mirrors, and work after the anchor has left.
+	c.addPair(c.anchor, arriving)
+	c.addPair(c.last, arriving)
+	for i := range c.pairs {
+		p := &c.pairs[i]
+		if !p.has(arriving.database) {
+			continue
 		}
-	case !known || last.keyHash != s.Series().KeyHash():
-		next = turn{keyHash: s.Series().KeyHash(), at: next.at, value: next.value, database: number, first: number}
-	case next.at < last.at:
-		next = last
-		next.isAwaited = true
-	case next.value == last.value:
-		next.turns = 0
-	default:
-		next.take(last)
-		hasReturned := next.turns == turnsMin && (number == last.before || number == last.first)
-		if hasReturned && (!d.HasPeers || next.hasConflict || next.turnsOfCounters == turnsOfCountersMin) {
-			key := DatabaseKey(d.names[max(number, last.database)], s.Series().Name().String())
-			return Entry{Key: key, By: ByAttributes, MixedFrom: next.since, MixedTo: next.at}, true
+		p.observe(arriving)
+		isNew := p.separated == 0 && p.collides(hasPeers)
+		if isNew {
+			p.separate(c.toSeparate(p))
+		}
+		if isNew || p.separated == arriving.database {
+			colliding = append(colliding, *p)
 		}
 	}
-	d.contested[hash] = next
-	return Entry{}, false
+	for _, found := range colliding { // That database leaves the series, so its other pairs would never end.
+		c.pairs = slices.DeleteFunc(c.pairs, func(p pair) bool { return p.separated == 0 && p.has(found.separated) })
+	}
+	if c.isSeparated(arriving.database) {
+		return colliding
+	}
+	c.last = arriving
+	hasAnchorLeft := c.isSeparated(c.anchor.database) || arriving.at-c.anchor.at > micros(pairIdleMax)
+	if arriving.database <= c.anchor.database || hasAnchorLeft {
+		c.anchor = arriving
+	}
+	return colliding
+}
+
+func (c *contest) isSeparated(database uint16) bool {
+	return slices.ContainsFunc(c.pairs, func(p pair) bool { return p.separated == database })
+}
+
+// addPair pairs the databases of two points, unless they are a pair already.
+func (c *contest) addPair(earlier, arriving point) {
+	isTheirPair := func(p pair) bool { return p.has(earlier.database) && p.has(arriving.database) }
+	if earlier.database == arriving.database || slices.ContainsFunc(c.pairs, isTheirPair) {
+		return
+	}
+	if c.isSeparated(earlier.database) || c.isSeparated(arriving.database) {
+		return
+	}
+	if len(c.pairs) == pairsPerSeriesMax {
+		c.pairs = slices.DeleteFunc(c.pairs, func(p pair) bool {
+			return p.separated != 0 || arriving.at-p.began > micros(pairIdleMax)
+		})
+	}
+	if len(c.pairs) < pairsPerSeriesMax {
+		c.pairs = append(c.pairs, pair{present: earlier, other: arriving.database, began: earlier.at})
+	}
+}
+
+// toSeparate returns the database of a colliding pair that gets a tag: the one that began later, unless only that one
+// has a mirror, which would then count twice.
+func (c *contest) toSeparate(colliding *pair) uint16 {
+	hasMirror := func(database uint16) bool {
+		return slices.ContainsFunc(c.pairs, func(p pair) bool {
+			isColliding := p.has(colliding.present.database) && p.has(colliding.other)
+			return p.isMirror && p.has(database) && !isColliding
+		})
+	}
+	earlier := min(colliding.present.database, colliding.other)
+	later := max(colliding.present.database, colliding.other)
+	if hasMirror(later) && !hasMirror(earlier) {
+		return earlier
+	}
+	return later
 }

@@ -5,156 +5,153 @@
 package sender
 
 import (
-	"fmt"
-	"hash/fnv"
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
 const (
-	// EntriesMax bounds a List.
+	// EntriesMax bounds the entries of a List that apply to all series. It also bounds, separately, the entries with a
+	// selector, and the remnants.
 	EntriesMax = 1000
-	// nameBytesMax bounds each name in a Key, so that a full List fits into a config object.
-	nameBytesMax = 128
+	// EntriesPerSelectorMax bounds the entries with one selector.
+	EntriesPerSelectorMax = 250
 )
-
-// Key names the senders that are separated together. Keys are comparable.
-type Key struct {
-	// Job and Instance are the labels of OpenTelemetry resources. Scope is set for those without a job.
-	Job, Instance, Scope string
-	// Database and Metric are set instead for line protocol.
-	Database, Metric string
-}
-
-// ResourceKey returns the key of an instrumentation scope in a resource with these labels.
-func ResourceKey(job, instance, scope string) Key {
-	if job != "" {
-		scope = ""
-	}
-	return Key{Job: truncate(job), Instance: truncate(instance), Scope: truncate(scope)}
-}
-
-// DatabaseKey returns the key of a metric in a database.
-func DatabaseKey(database, name string) Key {
-	return Key{Database: truncate(database), Metric: truncate(name)}
-}
-
-func truncate(name string) string {
-	return strings.ToValidUTF8(name[:min(len(name), nameBytesMax)], "")
-}
-
-// String returns the key as messages show it.
-func (k Key) String() string {
-	var name string
-	switch {
-	case k.Database != "":
-		return fmt.Sprintf("metric %q of database %q", k.Metric, k.Database)
-	case k.Job != "":
-		name = fmt.Sprintf("job %q", k.Job)
-	default:
-		name = fmt.Sprintf("scope %q", k.Scope)
-	}
-	if k.Instance != "" {
-		name += fmt.Sprintf(" of instance %q", k.Instance)
-	}
-	return name
-}
-
-// ID returns a short name for the key, by which an administrator removes its entry.
-func (k Key) ID() string {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(k.String())) // never fails
-	return fmt.Sprintf("%016x", h.Sum64())
-}
-
-// Separation says which labels tell senders apart. Each value includes the lower ones.
-type Separation uint8
-
-// The separations. Their numbers are stored.
-const (
-	// None leaves the labels as they are.
-	None Separation = iota
-	// ByAttributes makes labels of the attributes of a resource, or of the name of a database.
-	ByAttributes
-	// ByStartTime also gives cumulative data points their start time, which alone separates equal resources.
-	ByStartTime
-)
-
-// Entry is a group of senders that have shared a series.
-type Entry struct {
-	Key
-	By Separation
-	// Their samples may be mixed from MixedFrom to MixedTo, when they were separated.
-	MixedFrom, MixedTo metric.Timestamp
-}
 
 // List has the separated senders of a cluster. It is immutable, and the zero List is empty.
 type List struct {
-	entries   []Entry
-	byKey     map[Key]int
-	databases map[string]bool
-	removals  uint64
+	entries, remnants []Entry
+	removals          uint64
+
+	byKey      map[Key][]Entry // with the remnants
+	bySelector map[string]int  // counts the entries; "" is for those without a selector
+	databases  map[string]bool
 }
 
-// NewList returns a list of entries with distinct keys, from which so many have been removed before.
+// NewList returns a list of entries and remnants with distinct identities, from which so many entries have been removed
+// before.
 func NewList(entries []Entry, removals uint64) List {
-	l := List{entries: entries, byKey: map[Key]int{}, databases: map[string]bool{}, removals: removals}
-	for i, e := range entries {
-		l.byKey[e.Key] = i
-		l.databases[e.Database] = true
+	l := List{removals: removals, byKey: map[Key][]Entry{}, bySelector: map[string]int{}, databases: map[string]bool{}}
+	for _, e := range entries {
+		l.add(e)
 	}
 	return l
 }
 
-// Entries returns the entries, oldest first. Callers must not change them.
-func (l List) Entries() []Entry { return l.entries }
+func (l *List) add(e Entry) {
+	l.byKey[e.Key] = append(l.byKey[e.Key], e)
+	if e.IsRemnant() {
+		l.remnants = append(l.remnants, e)
+		return
+	}
+	l.entries = append(l.entries, e)
+	l.bySelector[e.Within.String()]++
+	l.databases[e.Database] = true
+}
+
+// Entries returns the entries without the remnants, oldest first. Callers must not change them.
+func (l *List) Entries() []Entry { return l.entries }
+
+// Remnants returns the removed entries that still apply to older processes. Callers must not change them.
+func (l *List) Remnants() []Entry { return l.remnants }
 
 // Removals counts the entries that were ever removed. When it changes, earlier evidence no longer counts.
-func (l List) Removals() uint64 { return l.removals }
+func (l *List) Removals() uint64 { return l.removals }
 
-// IsFull reports whether the list takes no further key.
-func (l List) IsFull() bool { return len(l.entries) >= EntriesMax }
-
-// Find returns the entry of a key, or the zero Entry.
-func (l List) Find(k Key) Entry {
-	if i, found := l.byKey[k]; found {
-		return l.entries[i]
+// IsFullFor reports whether the list takes no further entry with a selector.
+func (l *List) IsFullFor(within metric.Part) bool {
+	if within.IsAll() {
+		return l.bySelector[""] >= EntriesMax
 	}
-	return Entry{}
+	withSelectors := len(l.entries) - l.bySelector[""]
+	return withSelectors >= EntriesMax || l.bySelector[within.String()] >= EntriesPerSelectorMax
+}
+
+// Of returns the entries and the remnants of a key. Callers must not change them.
+func (l *List) Of(k Key) []Entry { return l.byKey[k] }
+
+// Find returns the entry that separates a series of a key the most, or the zero Entry. It ignores the remnants.
+func (l *List) Find(k Key, series metric.Series) (found Entry) {
+	for _, e := range l.byKey[k] {
+		if e.By > found.By && !e.IsRemnant() && e.Within.Has(series) {
+			found = e
+		}
+	}
+	return found
 }
 
 // HasDatabase reports whether a metric of the database is separated.
-func (l List) HasDatabase(name string) bool { return l.databases[truncate(name)] }
+func (l *List) HasDatabase(name string) bool { return l.databases[truncate(name)] }
 
 // With returns the list in which senders are separated at least as found says, as far as it has space, and reports
 // whether that differs from l.
-func (l List) With(found []Entry) (_ List, changed bool) {
-	next := NewList(slices.Clone(l.entries), l.removals)
+func (l *List) With(found []Entry) (_ List, changed bool) {
+	next := NewList(slices.Concat(l.entries, l.remnants), l.removals)
+	positions := make(map[Identity]int, len(next.entries))
+	for i, e := range next.entries {
+		positions[e.Identity()] = i
+	}
 	for _, e := range found {
-		i, isListed := next.byKey[e.Key]
+		i, isListed := positions[e.Identity()]
 		switch {
 		case isListed && e.By > next.entries[i].By:
 			e.MixedFrom = min(e.MixedFrom, next.entries[i].MixedFrom)
 			e.MixedTo = max(e.MixedTo, next.entries[i].MixedTo)
 			next.entries[i] = e
 			changed = true
-		case !isListed && !next.IsFull():
-			next.byKey[e.Key] = len(next.entries)
-			next.databases[e.Database] = true
-			next.entries = append(next.entries, e)
+		case !isListed && !next.IsFullFor(e.Within):
+			positions[e.Identity()] = len(next.entries)
+			next.add(e)
 			changed = true
 		}
 	}
-	return next, changed
+	return NewList(slices.Concat(next.entries, next.remnants), l.removals), changed
 }
 
-// Without returns the list without the entry that has an ID, and reports whether there was one.
-func (l List) Without(id string) (_ List, found bool) {
-	rest := slices.DeleteFunc(slices.Clone(l.entries), func(e Entry) bool { return e.ID() == id })
-	if len(rest) == len(l.entries) {
-		return l, false
+// Without returns the list without the entry that has an ID, and reports whether there was one. An entry of
+// OpenTelemetry leaves a remnant; line protocol has no start times to which one could apply.
+func (l *List) Without(id string, now metric.Timestamp) (_ List, found bool) {
+	i := slices.IndexFunc(l.entries, func(e Entry) bool { return e.ID() == id })
+	if i < 0 {
+		return *l, false
 	}
-	return NewList(rest, l.removals+1), true
+	remnants := l.remnants
+	if l.entries[i].Database == "" {
+		remnants = l.remnantsWith(l.entries[i], now)
+	}
+	return NewList(slices.Concat(l.entries[:i], l.entries[i+1:], remnants), l.removals+1), true
+}
+
+// remnantsWith returns the remnants after an entry is removed. Beyond EntriesMax, the one goes that was least recently
+// used.
+func (l *List) remnantsWith(removed Entry, now metric.Timestamp) []Entry {
+	removed.RemovedAt = now
+	remnants := slices.DeleteFunc(slices.Clone(l.remnants), func(e Entry) bool {
+		hasSameSeries := e.Key == removed.Key && e.Within.String() == removed.Within.String()
+		return hasSameSeries && e.By <= removed.By && e.RemovedAt <= now
+	})
+	if len(remnants) >= EntriesMax {
+		stalest := slices.MinFunc(remnants, func(a, b Entry) int { return cmp.Compare(a.UsedAt, b.UsedAt) }).Identity()
+		remnants = slices.DeleteFunc(remnants, func(e Entry) bool { return e.Identity() == stalest })
+	}
+	return append(remnants, removed)
+}
+
+// Renewed returns the list in which the remnants that are in use say so, and reports whether that differs from l.
+func (l *List) Renewed(isInUse func(Entry) bool, now metric.Timestamp) (_ List, changed bool) {
+	remnants := slices.Clone(l.remnants)
+	for i, e := range remnants {
+		if e.NeedsRenewal(now) && isInUse(e) {
+			remnants[i].UsedAt = now
+			changed = true
+		}
+	}
+	return NewList(slices.Concat(l.entries, remnants), l.removals), changed
+}
+
+// WithoutExpired returns the list without the remnants that have expired.
+func (l *List) WithoutExpired(now metric.Timestamp) List {
+	all := slices.Concat(l.entries, l.remnants)
+	return NewList(slices.DeleteFunc(all, func(e Entry) bool { return e.IsExpired(now) }), l.removals)
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// BriefMax is the age below which a process is brief, such as one that serves a single request. If each had series of
-// its own, there would be one for every sample.
+// BriefMax is the age below which a process is brief, such as one that serves a single request. Its points get no start
+// time as a label, or there would be a series for every sample.
 const BriefMax = 5 * time.Second
 
 // Probe is a data point by which the senders of its series are compared.
@@ -15,6 +15,8 @@ type Probe struct {
 	// Series and Attributes are hashes, equal on all nodes: of the series, and of the attributes of the resource that
 	// can become labels.
 	Series, Attributes uint64
+	// ProcessID is a hash of the attribute process.pid, also if that is missing. It is 0 if the gateway has not sent it.
+	ProcessID uint64
 	// StartNanos is when the sender began to count, or 0 if the point does not say, as a gauge never does.
 	StartNanos int64
 	At         metric.Timestamp

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// generationMax bounds the senders in each of a tracker's two generations, and so its memory to about 25 MiB.
+	// generationMax bounds the senders in each of a tracker's two generations, and so its memory to about 30 MiB.
 	generationMax = 120_000
 	// sendersPerSeriesMax bounds those of one series.
 	sendersPerSeriesMax = 8
@@ -39,8 +39,10 @@ type Tracker struct {
 // writer is one sender of a series.
 type writer struct {
 	attributes  uint64
+	processID   uint64
 	startNanos  int64
 	first, last metric.Timestamp // of its data points
+	seen        metric.Timestamp // last, or the time of a later probe that needed a separation
 	value       float64          // at last
 }
 
@@ -48,7 +50,10 @@ type writer struct {
 // separation, so a retry gets that verdict again.
 func (t *Tracker) Observe(p Probe) Verdict {
 	writers := slices.DeleteFunc(t.take(p.Series), func(w writer) bool { return w.isIdleAt(p.At) })
-	arriving := writer{attributes: p.Attributes, startNanos: p.StartNanos, first: p.At, last: p.At, value: p.Value}
+	arriving := writer{
+		attributes: p.Attributes, processID: p.ProcessID, startNanos: p.StartNanos,
+		first: p.At, last: p.At, seen: p.At, value: p.Value,
+	}
 	own := slices.IndexFunc(writers, arriving.isSameSender)
 	verdict := Verdict{IsKnown: len(writers) > 0}
 	for i, other := range writers {
@@ -58,6 +63,9 @@ func (t *Tracker) Observe(p Probe) Verdict {
 	}
 	switch {
 	case verdict.Needs != None:
+		if own >= 0 { // If the list is full, its points are rejected for as long as it sends them.
+			writers[own].seen = max(writers[own].seen, p.At)
+		}
 	case own >= 0:
 		writers[own] = writers[own].with(p)
 	case len(writers) < sendersPerSeriesMax:
@@ -96,6 +104,12 @@ func compare(p Probe, arriving writer, writers []writer, own int, other writer) 
 	isStranger := own < 0 && !p.HasID && !p.IsBrief()
 	fell := p.IsCounter && (arriving.contradicts(other) || before.contradicts(other))
 	isSimultaneous := isStranger && arriving.isSimultaneous(other)
+	// Forked workers without a PID show only by different points at the same moment, or by a counter that falls.
+	isSamePoint := p.At == other.last && p.Value == other.value
+	mayBeForked := fell || (isSimultaneous && !isSamePoint)
+	if p.IsProcess && arriving.isSameProcess(other) && !mayBeForked {
+		return Verdict{}
+	}
 	hasRunBeside := isStranger && arriving.hasRunBeside(other, fell)
 	if !isSimultaneous && !hasRunBeside && !before.takesTurns(p.At, other, own < 0) {
 		return Verdict{}
@@ -127,18 +141,27 @@ func (w writer) isSameSender(other writer) bool {
 	return w.attributes == other.attributes && w.startNanos == other.startNanos
 }
 
+// isSameProcess reports whether two writers have one start time and PID. Their attributes may differ, since each
+// Collector on the way may add its own.
+func (w writer) isSameProcess(other writer) bool {
+	isKnown := w.startNanos != 0 && w.processID != 0
+	return isKnown && w.startNanos == other.startNanos && w.processID == other.processID
+}
+
 func (w writer) isIdleAt(at metric.Timestamp) bool {
 	if w.startNanos == 0 {
-		return at-w.last > micros(idleWithoutStartMax)
+		return at-w.seen > micros(idleWithoutStartMax)
 	}
-	return at-w.last > micros(idleMax)
+	return at-w.seen > micros(idleMax)
 }
 
 // since returns the time from which the writer is known to have run.
 func (w writer) since() metric.Timestamp { return cmp.Or(startOf(w.startNanos), w.first) }
 
 func (w writer) with(p Probe) writer {
+	w.processID = cmp.Or(p.ProcessID, w.processID)
 	w.first = min(w.first, p.At)
+	w.seen = max(w.seen, p.At)
 	if p.At >= w.last {
 		w.last = p.At
 		w.value = p.Value

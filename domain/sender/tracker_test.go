@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/sender"
@@ -12,7 +13,8 @@ import (
 const second = metric.Timestamp(1_000_000)
 
 // observe passes exports to a new tracker, and returns the verdicts of those that share the series. An export such as
-// a10@60=5 has a letter for its attributes, its start (0 for a gauge) and its time in seconds, and its value.
+// a10@60=5 has a letter for its attributes, its start (0 for a gauge) and its time in seconds, and its value. A
+// capital has another PID.
 func observe(t *testing.T, kind sender.Probe, exports string) string {
 	t.Helper()
 	var tracker sender.Tracker
@@ -26,6 +28,9 @@ func observe(t *testing.T, kind sender.Probe, exports string) string {
 		}
 		p.IsCounter = start != 0
 		p.Attributes, p.StartNanos, p.At = uint64(attributes), start*1e9, metric.Timestamp(at)*second
+		if unicode.IsUpper(attributes) {
+			p.ProcessID++
+		}
 		if v := tracker.Observe(p); v.IsShared {
 			found = append(found, export+[]string{":shared", ":attributes", ":start"}[v.Needs])
 		}
@@ -34,8 +39,8 @@ func observe(t *testing.T, kind sender.Probe, exports string) string {
 }
 
 var (
-	process       = sender.Probe{IsProcess: true}
-	processWithID = sender.Probe{IsProcess: true, HasID: true}
+	process       = sender.Probe{IsProcess: true, ProcessID: 1}
+	processWithID = sender.Probe{IsProcess: true, HasID: true, ProcessID: 1}
 	collector     = sender.Probe{}
 	scrapedTarget = sender.Probe{HasID: true}
 )
@@ -55,6 +60,8 @@ func TestSendersThatNeverCollideAreLeftAlone(t *testing.T) {
 	f("a Collector that reads the time of the boot again", collector, "a11@9000=900 b10@9060=960 b10@9120=990")
 	f("an observed counter that falls", process, "a1@9000=900 a1@9060=3 a1@9120=1000")
 	f("a standby with the same ID", processWithID, "a1@9000=900 a100@9060=5 a100@9120=9")
+	f("one process behind two Collectors", processWithID, "a1@60=6 b1@120=12 a1@180=18 b1@240=24 a1@300=30")
+	f("the same without an ID, and with a retry", process, "a1@60=6 b1@60=6 b1@120=12 a1@180=18 b1@150=15")
 	f("gauges of a host that is renamed", collector, "a0@60=1 b0@120=2 a0@90=3 b0@180=4")
 	f("gauges of blue and green", collector, "a0@60=1 b0@120=2 b0@700=3 a0@760=4")
 }
@@ -75,6 +82,13 @@ func TestSharedSeriesAreFound(t *testing.T) {
 	f("a late one", process, "a1@60=6 a1@120=12 a50@110=6", "a50@110=6:start")
 	f("before its first", process, "a1@120=12 a50@110=6 a1@60=6", "a1@60=6:start")
 	f("workers behind a Collector", processWithID, "a1@60=6 a2@70=7 a1@120=12", "a1@120=12:start")
+	f("forked workers", processWithID, "a1@60=6 B1@70=7 a1@120=12", "a1@120=12:attributes")
+	f("without a PID", processWithID, "a1@60=60 b1@70=7 a1@120=120", "a1@120=120:attributes")
+	f("without a PID, at one moment", process, "a1@60=6 b1@60=7", "b1@60=7:attributes")
+	f("through a gateway that sends no PID", sender.Probe{IsProcess: true}, "a1@60=6 b1@70=7 a1@120=12",
+		"a1@120=12:attributes")
+	f("while the list is full", processWithID, "a1@60=6 a2@70=7 a1@120=12 a2@7000=700 a1@7010=701 a1@7400=740",
+		"a1@120=12:start a1@7010=701:start a1@7400=740:start")
 	f("containers", collector, "a1@9000=5 b1@9000=9", "b1@9000=9:attributes")
 	f("their gauges", collector, "a0@60=1 b0@70=2 a0@120=1", "a0@120=1:attributes")
 	f("hosts, the lower first", collector, "a10@9000=500 b900@9017=9000", "b900@9017=9000:attributes")

@@ -23,7 +23,8 @@ var releaseFlag = flag.String("release", "",
 
 // TestUpgrade starts a cluster of the last release and replaces its nodes by a version with a higher format level, one
 // by one, while clients write. Then it goes back, and forward again, and switches the new formats on. On the way it
-// deletes, sends keyed writes again, changes the cluster's key and makes a backup, which the release restores.
+// deletes, sends keyed writes again, separates senders, changes the cluster's key and makes a backup, which the release
+// restores.
 func TestUpgrade(t *testing.T) {
 	if *releaseFlag == "" {
 		t.Skip("needs two versions of the server: run make test-upgrade")
@@ -42,12 +43,15 @@ func TestUpgrade(t *testing.T) {
 	fillSeries(t, f, 1)
 	s := story{details: detailsOf(t, f.Node("c1").Client)}
 	s.goOn(t, f, f.Node("w1"))
+	senders := separatedJobs{begin: time.Now().Add(-10 * time.Minute).Truncate(time.Second)}
+	senders.goOn(t, f)
 	backup := filepath.Join(t.TempDir(), "backup.tar")
 	for round, binary := range []string{next, release, next} {
 		for i, n := range f.Nodes {
 			began := time.Now()
 			replace(t, f, n, binary)
 			s.goOn(t, f, n)
+			senders.goOn(t, f)
 			failed, newest := l.Failures()
 			t.Logf("%s runs %s: %d writes so far, %d failed; longest gap %v",
 				n.Name, versionOf(t, n), l.Acked(), failed-before,
@@ -64,7 +68,9 @@ func TestUpgrade(t *testing.T) {
 			}
 		}
 	}
+	senders.remove(t, f, f.Node("w1"), http.StatusConflict)
 	expectUpgrade(t, f.Node("w1"), http.StatusOK, `"format_level":`)
+	senders.remove(t, f, f.Node("w1"), http.StatusNoContent)
 	s.goOn(t, f, f.Node("w2"))
 	settle(t, f, l)
 	n := f.Node("w2")

@@ -8,30 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/cluster"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // separateSenders has two replicas without an ID export through one Collector. Each must get a series of its own. An
-// administrator then removes their entry.
+// administrator then removes their entry, after which they must keep those series.
 func (w *world) separateSenders() error {
 	job, now := w.unique("replicas"), w.now()
-	var resources []string
-	for replica, total := range []int{500, 100_000} {
-		resources = append(resources, fmt.Sprintf(
-			`{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":%q}}]},"scopeMetrics":[{"metrics":[`+
-				`{"name":"served","sum":{"aggregationTemporality":2,"isMonotonic":true,"dataPoints":[`+
-				`{"startTimeUnixNano":"%d","timeUnixNano":"%d","asInt":%d}]}}]}]}`,
-			job,
-			now.Add(-time.Duration(1+replica)*time.Hour).UnixNano(),
-			now.UnixNano(),
-			total,
-		))
-	}
-	export := `{"resourceMetrics":[` + strings.Join(resources, ",") + "]}"
-	if err := w.change(local, func(ctx context.Context, c *node.Client) error {
-		_, err := send(ctx, c, http.MethodPost, otlpPath, export, "Content-Type", jsonType)
-		return err
-	}); err != nil {
+	if err := w.exportReplicas(job, now, now); err != nil {
 		return err
 	}
 	id := ""
@@ -42,10 +27,52 @@ func (w *world) separateSenders() error {
 		return err
 	}
 	err := w.change(local, call(http.MethodDelete, "/senders/"+id, ""))
-	if hasStatus(err, http.StatusNotFound) { // An earlier attempt has removed it.
+	if mentions(err, "upgrade_needed") && w.level < int(cluster.SendersLevel) {
 		return nil
 	}
-	return err
+	isRemoved := err == nil || hasStatus(err, http.StatusNotFound) // by this attempt or an earlier one
+	if !isRemoved {
+		return err
+	}
+	if w.level < int(cluster.SendersLevel) { // A node of the last release may have removed it without a remnant.
+		return nil
+	}
+	if err := w.exportReplicas(job, now, now.Add(time.Millisecond)); err != nil {
+		return err
+	}
+	return w.change(local, func(ctx context.Context, c *node.Client) error {
+		var stored node.Aggregate
+		err := c.Get(ctx, "/aggregate", &stored, "metric", "served_total", "tag.job", job, "agg", "count,increase")
+		if err != nil {
+			return err
+		}
+		count, increase := stored.Aggregations["count"], stored.Aggregations["increase"]
+		if count == nil || increase == nil || *count != 4 || *increase != 0 {
+			return fmt.Errorf("the replicas of %s have not kept their series after the removal", job)
+		}
+		return nil
+	})
+}
+
+// exportReplicas exports the unchanging totals of two replicas that started hours before a time.
+func (w *world) exportReplicas(job string, first, at time.Time) error {
+	var resources []string
+	for replica, total := range []int{500, 100_000} {
+		resources = append(resources, fmt.Sprintf(
+			`{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":%q}}]},"scopeMetrics":[{"metrics":[`+
+				`{"name":"served","sum":{"aggregationTemporality":2,"isMonotonic":true,"dataPoints":[`+
+				`{"startTimeUnixNano":"%d","timeUnixNano":"%d","asInt":%d}]}}]}]}`,
+			job,
+			first.Add(-time.Duration(1+replica)*time.Hour).UnixNano(),
+			at.UnixNano(),
+			total,
+		))
+	}
+	export := `{"resourceMetrics":[` + strings.Join(resources, ",") + "]}"
+	return w.change(local, func(ctx context.Context, c *node.Client) error {
+		_, err := send(ctx, c, http.MethodPost, otlpPath, export, "Content-Type", jsonType)
+		return err
+	})
 }
 
 // separationOf checks the samples of separateSenders, and returns the ID of their entry.

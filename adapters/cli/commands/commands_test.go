@@ -438,8 +438,9 @@ func TestAdministration(t *testing.T) {
 		"POST /cluster/nodes":      `{"id":"c","role":"worker","address":"c:1"}`,
 		"DELETE /cluster/nodes/c":  `202 {"id":"c","state":"draining","replicas":3}`,
 		"GET /queries":             `{"running":[{"id":"r-1","node":"a","caller":"grafana","route":"/aggregate","query":"metric=cpu\u0026where=value%3E90","span":"from=2026-01-01T00:00:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500}],"slowest":[{"id":"rule-1","node":"a","route":"rule","query":"load + 1 > 5","span":"2026-01-02T03:04:00Z","started":"2026-01-02T03:04:05Z","duration_ms":1500,"samples_read":7}]}`,
-		"GET /senders":             `{"senders":[{"id":"9f","job":"shop","by":"start_time","mixed_from":"2026-01-02T03:04:05Z","mixed_to":"2026-01-02T03:05:05Z"}]}`,
+		"GET /senders":             `{"senders":[{"id":"9f","job":"shop","by":"start_time","mixed_from":"2026-01-02T03:04:05Z","mixed_to":"2026-01-02T03:05:05Z"},{"id":"db","database":"staging","metric":"orders","selector":"{team=\"a\"}","by":"database","mixed_from":"2026-01-02T03:04:05Z","mixed_to":"2026-01-02T03:05:05Z"}]}`,
 		"DELETE /senders/9f":       "204 ",
+		"DELETE /senders/db":       "204 ",
 		"DELETE /queries/r-1":      "204 ",
 		"GET /aggregate?metric=no": "",
 	}}
@@ -521,9 +522,12 @@ Retention follows the clocks again.`, "GET "+backlog, "POST "+backlog+" {"+span+
 		"id,node,started,took,samples_read,query,caller\nrule-1,a,2026-01-02T03:04:05Z,1500,7,"+
 			"rule at 2026-01-02T03:04:00Z: load + 1 > 5,", "GET /queries")
 	f.expect("queries kill r-1", 0, "ended r-1", "DELETE /queries/r-1")
-	f.expect("senders -o csv", 0, "id,sender,instance,metric,by,mixed_from,mixed_to\n"+
-		"9f,shop,,,start_time,2026-01-02T03:04:05Z,2026-01-02T03:05:05Z", "GET /senders")
-	f.expect("senders rm 9f", 0, "removed 9f", "DELETE /senders/9f")
+	f.expect("senders -o csv", 0, "id,sender,instance,metric,by,mixed_from,mixed_to,selector\n"+
+		"9f,shop,,,start_time,2026-01-02T03:04:05Z,2026-01-02T03:05:05Z,\n"+
+		`db,staging,,orders,database,2026-01-02T03:04:05Z,2026-01-02T03:05:05Z,"{team=""a""}"`, "GET /senders")
+	f.expect("senders rm 9f", 0, "removed 9f", "GET /senders", "DELETE /senders/9f")
+	f.expect("senders rm db", 2, "counters will jump", "GET /senders")
+	f.expect("senders rm db --yes", 0, "removed db", "GET /senders", "DELETE /senders/db")
 	f.expect("queries end", 2, "unknown command")
 }
 

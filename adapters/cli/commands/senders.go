@@ -18,15 +18,21 @@ type sendersResponse struct {
 		ID, By               string
 		Job, Instance, Scope string
 		Database, Metric     string
+		Selector             string
 		MixedFrom            time.Time `json:"mixed_from"`
 		MixedTo              time.Time `json:"mixed_to"`
 	}
 }
 
 func (c *factory) senders() *cobra.Command {
-	remove := &cobra.Command{Use: "rm ID", Short: "give senders their original series, until they collide again"}
+	remove := c.clientCommand(&cobra.Command{
+		Use: "rm ID", Short: "give senders their original series, until they collide again",
+		Long: "Running OpenTelemetry processes keep the labels of their counters until they restart, so no total " +
+			"changes. The counters of a database jump once, so its entry prompts for confirmation.",
+	}, runRemoveSenders)
+	c.addYesFlag(remove)
 	cmd := &cobra.Command{Use: "senders", Short: "show the senders that were separated because they shared a series"}
-	cmd.AddCommand(c.clientCommand(remove, runRemoveSenders))
+	cmd.AddCommand(remove)
 	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
 		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/senders"}, sendersTable)
 		return err
@@ -34,14 +40,32 @@ func (c *factory) senders() *cobra.Command {
 }
 
 func sendersTable(r sendersResponse) *show.Table {
-	t := &show.Table{Columns: []string{"id", "sender", "instance", "metric", "by", "mixed_from", "mixed_to"}}
+	t := &show.Table{
+		Columns: []string{"id", "sender", "instance", "metric", "by", "mixed_from", "mixed_to", "selector"},
+	}
 	for _, e := range r.Senders {
-		t.Add(e.ID, cmp.Or(e.Job, e.Database, e.Scope), e.Instance, e.Metric, e.By, e.MixedFrom, e.MixedTo)
+		t.Add(e.ID, cmp.Or(e.Job, e.Database, e.Scope), e.Instance, e.Metric, e.By, e.MixedFrom, e.MixedTo, e.Selector)
 	}
 	return t
 }
 
 func runRemoveSenders(ctx context.Context, s *session) error {
+	listed, err := fetchJSON[sendersResponse](ctx, s, client.Request{Path: "/senders"})
+	if err != nil {
+		return err
+	}
+	for _, e := range listed.Senders {
+		if e.ID != s.args[0] || e.Database == "" {
+			continue
+		}
+		s.notef("The metric %q of database %q will return to its series without the tag db. Its counters will jump "+
+			"there, so increase and rate will count their growth since %s again. That does not happen if the "+
+			"database no longer writes those series, or has a tag of its own.",
+			e.Metric, e.Database, e.MixedTo.Format(time.RFC3339))
+		if err := s.confirm(ctx, "Remove the entry?"); err != nil {
+			return err
+		}
+	}
 	request := client.Request{Method: http.MethodDelete, Path: "/senders/" + url.PathEscape(s.args[0])}
 	if _, err := s.Fetch(ctx, request); err != nil {
 		return err

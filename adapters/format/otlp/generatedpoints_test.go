@@ -50,7 +50,8 @@ func (g *generator) numberPoint() *metrics.NumberDataPoint {
 		Exemplars: several(g, 2, g.exemplar),
 	}
 	switch g.IntN(5) {
-	case 0: // no value
+	case 0: // Without this flag, a point without a value is rejected here, and is 0 in Prometheus.
+		p.Flags = uint32(metrics.DataPointFlags_DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK)
 	case 1:
 		p.Value = &metrics.NumberDataPoint_AsInt{AsInt: g.Int64()}
 	default:

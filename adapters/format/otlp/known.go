@@ -8,7 +8,6 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/adapters/format/seriescache"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
-	"github.com/raftmetrics/raftmetrics/domain/sender"
 )
 
 // knownBytesMax bounds each half of a key in the Cache.
@@ -49,7 +48,7 @@ type lookup struct {
 func (d *Decoder) beginLookups(name string) {
 	l := &d.lookup
 	l.prefixLen = 0
-	if d.options.Known == nil || d.repaired || d.sender.probe.Applied >= sender.ByStartTime {
+	if d.options.Known == nil || d.repaired || d.hasLabelsByPoint() {
 		return
 	}
 	var flags byte

@@ -35,7 +35,8 @@ func (fx *fixture) effects(
 ) (all []string) {
 	t.Helper()
 	senders := inboundmock.NewMockSenders(gomock.NewController(t))
-	senders.EXPECT().Separation(gomock.Any()).AnyTimes().Return(sender.Entry{By: by})
+	senders.EXPECT().EntriesOf(gomock.Any()).AnyTimes().Return([]sender.Entry{{By: by}})
+	senders.EXPECT().NoteApplied(gomock.Any(), gomock.Any()).AnyTimes()
 	senders.EXPECT().HaveSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes()
 	senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(_ context.Context, probes []inbound.SenderProbe) (inbound.Comparison, error) {
@@ -120,9 +121,11 @@ func TestAttributesOfKnownSeriesAreNotDecoded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gauge := &metrics.Gauge{DataPoints: []*metrics.NumberDataPoint{{Attributes: []*common.KeyValue{
-		{Key: "a", Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: 7}}},
-	}}}}
+	gauge := &metrics.Gauge{
+		DataPoints: []*metrics.NumberDataPoint{{Value: &metrics.NumberDataPoint_AsInt{}, Attributes: []*common.KeyValue{
+			{Key: "a", Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: 7}}},
+		}}},
+	}
 	body, err := proto.Marshal(&metrics.MetricsData{ResourceMetrics: []*metrics.ResourceMetrics{{
 		ScopeMetrics: []*metrics.ScopeMetrics{{Metrics: []*metrics.Metric{
 			{Name: "m", Data: &metrics.Metric_Gauge{Gauge: gauge}},

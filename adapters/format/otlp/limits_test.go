@@ -131,11 +131,12 @@ func TestInvalidTextIsReplaced(t *testing.T) {
 			}
 		}
 	}
-	point := func(value string) string { return nest(keyValue("k", value), 1, 7) }
+	const asInt = "\x31\x00\x00\x00\x00\x00\x00\x00\x00"
+	point := func(value string) string { return nest(nest(keyValue("k", value), 7)+asInt, 1) }
 	f(gaugeOf("a\xff", "m", point("caf\xe9"))+gaugeOf("b", "m", point("café")), 0,
 		`m{job="a?",k="caf?"}`, `m{job="b",k="café"}`)
 	f(gaugeOf("a", "m", point("caf\xe9")+point("caf\xe8")), 1, `m{job="a",k="caf?"}`)
-	const gauge = `"gauge":{"dataPoints":[{"attributes":[{"key":"k","value":{"stringValue":"%s"}}]}]}`
+	const gauge = `"gauge":{"dataPoints":[{"attributes":[{"key":"k","value":{"stringValue":"%s"}}],"asInt":0}]}`
 	const high, low = `\ud83d`, `\ude00`
 	for text, want := range map[string]string{
 		"caf\xe9": "caf?", high + low + high: "😀?", low + `\\ud83d`: `?\\ud83d`,

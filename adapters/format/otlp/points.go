@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/appender"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
 const (
@@ -67,11 +68,13 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 		arrived.start = p.GetStartTimeUnixNano()
 	}
 	var err error
-	if !d.lookup.isKnown {
+	switch {
+	case d.sender.isRejected && !d.isDelta:
+		err = inbound.ErrSeparationsFull
+	case d.hasLabelsByPoint():
+		err = d.setSeparatedLabels(name, p, arrived)
+	case !d.lookup.isKnown:
 		err = d.setLabels(p.GetAttributes())
-	}
-	if err == nil {
-		err = d.addStartLabel(arrived)
 	}
 	if err == nil {
 		err = d.chargeLabels(name)
@@ -90,7 +93,7 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 	if d.options.Senders != nil {
 		d.offerProbe(name, p, arrived)
 	}
-	if d.isBuckets {
+	if d.isBuckets && !d.sender.isLeftBrief() {
 		d.noteYoung(name, p, arrived)
 	}
 	if !d.slots.isEnabled() {
@@ -110,6 +113,10 @@ func (d *Decoder) begin(name string, p point, kind appender.Kind) (at int64, ok 
 // errDeltaValue rejects a delta that would spoil the total of its series.
 var errDeltaValue = fault.New(fault.Invalid, "invalid_delta",
 	"a data point with delta temporality is NaN or infinite, or is negative in a monotonic sum")
+
+// errNoValue rejects a number without a value. JSON has one for null, which some SDKs write in place of NaN.
+var errNoValue = fault.New(fault.Invalid, "missing_value",
+	"a data point has neither asDouble nor asInt; in JSON, send NaN as the string \"NaN\", not as null")
 
 // amountOf returns the value of a number, or the sum of another data point.
 func amountOf(p point) float64 {
@@ -195,6 +202,11 @@ func (d *Decoder) addToSeries(series metric.Series, at int64, number float64, ex
 // addNumber adds a data point of sum, or of a gauge if that is nil.
 func (d *Decoder) addNumber(name string, p *metrics.NumberDataPoint, sum *metrics.Sum) error {
 	number := valueOrStale(p, amountOf(p))
+	if p.GetValue() == nil && !metric.IsStale(number) {
+		d.nextPoint()
+		d.batch.Reject(appender.Number, errNoValue)
+		return nil
+	}
 	if d.isDelta && sum.GetIsMonotonic() && number < 0 {
 		d.nextPoint()
 		d.batch.Reject(appender.Number, errDeltaValue)

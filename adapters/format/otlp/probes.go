@@ -24,6 +24,10 @@ type probes struct {
 	lowest   [probesPerResource]candidate // of the current sender
 	awaiting *candidate                   // the current data point, until its series is known
 	selected []inbound.SenderProbe
+	// The senders of a group of resources are numbered in their order, so that the next pass finds those to reject.
+	sender   int
+	senders  []int // of selected
+	rejected map[int]bool
 }
 
 type candidate struct {
@@ -48,6 +52,7 @@ func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 		return
 	}
 	probe := d.sender.probe
+	probe.Applied = d.sender.point.by
 	probe.Series = d.seriesHash(name)
 	probe.StartNanos = int64(arrived.start)
 	probe.At = metric.Timestamp(arrived.at) * metric.Millisecond
@@ -85,28 +90,36 @@ func (p *probes) noteSeries(name string, series metric.Series) {
 	}
 }
 
-// endSender selects the probes of the current sender. For a Collector those are only its counters, if it has some: its
-// gauges differ from those of another one also if both read the same target.
+// endSender selects the probes of the current sender. Those are only its counters, if it has some: gauges also differ
+// between two readings of one source.
 func (p *probes) endSender() {
 	hasCounter := slices.ContainsFunc(p.lowest[:], func(c candidate) bool { return c.IsCounter })
 	for i := range p.lowest {
-		if c := &p.lowest[i]; !c.Series.IsZero() && (c.IsCounter || c.IsProcess || !hasCounter) {
+		if c := &p.lowest[i]; !c.Series.IsZero() && (c.IsCounter || !hasCounter) {
 			p.selected = append(p.selected, c.SenderProbe)
+			p.senders = append(p.senders, p.sender)
 		}
 	}
 	clear(p.lowest[:])
 	p.awaiting = nil
+	p.sender++
 }
 
+// isRejected reports whether an earlier pass has rejected the current sender.
+func (p *probes) isRejected() bool { return p.rejected[p.sender] }
+
+// reset begins a pass.
 func (p *probes) reset() {
 	p.endSender()
 	clear(p.selected)
 	p.selected = p.selected[:0]
+	p.senders = p.senders[:0]
+	p.sender = 0
 }
 
-// compareSenders passes on the selected probes, and reports whether senders have been separated. Their data points must
-// then be decoded again.
-func (d *Decoder) compareSenders(ctx context.Context) (separated bool, _ error) {
+// compareSenders passes on the selected probes, and reports whether senders have been separated or rejected. Their data
+// points must then be decoded again.
+func (d *Decoder) compareSenders(ctx context.Context) (hasChanged bool, _ error) {
 	if len(d.probes.selected) == 0 {
 		return false, nil
 	}
@@ -116,6 +129,15 @@ func (d *Decoder) compareSenders(ctx context.Context) (separated bool, _ error) 
 	}
 	if len(comparison.Separated) > 0 {
 		d.separated = comparison.Separated[0].Key
+		return true, nil
+	}
+	if len(comparison.Rejected) > 0 {
+		if d.probes.rejected == nil {
+			d.probes.rejected = map[int]bool{}
+		}
+		for _, i := range comparison.Rejected {
+			d.probes.rejected[d.probes.senders[i]] = true
+		}
 		return true, nil
 	}
 	for _, i := range comparison.Shared {

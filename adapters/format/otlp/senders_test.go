@@ -9,7 +9,10 @@ import (
 	"testing"
 
 	"github.com/prometheus/prometheus/config"
+	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"go.uber.org/mock/gomock"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/raftmetrics/raftmetrics/adapters/format/otlp"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
@@ -25,15 +28,17 @@ type site struct {
 	list    sender.List
 	stored  map[string]bool
 	failure error // of the comparison
+	isFull  bool  // the list
+	applied int   // entries
 }
 
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{fixture: newFixture(t)}
 	senders := inboundmock.NewMockSenders(gomock.NewController(t))
-	senders.EXPECT().Separation(gomock.Any()).AnyTimes().DoAndReturn(func(k sender.Key) sender.Entry {
-		return s.list.Find(k)
-	})
+	senders.EXPECT().EntriesOf(gomock.Any()).AnyTimes().DoAndReturn(s.list.Of)
+	senders.EXPECT().NoteApplied(gomock.Any(), gomock.Any()).AnyTimes().Do(
+		func(_ context.Context, entries []sender.Entry) { s.applied += len(entries) })
 	senders.EXPECT().Compare(gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(s.compare)
 	senders.EXPECT().HaveSamples(gomock.Any(), gomock.Any(), gomock.Any()).AnyTimes().DoAndReturn(
 		func(context.Context, []metric.Series, metric.Interval) (map[string]bool, error) {
@@ -46,6 +51,8 @@ func newSite(t *testing.T) *site {
 func (s *site) compare(_ context.Context, probes []inbound.SenderProbe) (c inbound.Comparison, _ error) {
 	for i, p := range probes {
 		switch v := s.tracker.Observe(p.Probe); {
+		case v.Needs != sender.None && s.isFull:
+			c.Rejected = append(c.Rejected, i)
 		case v.Needs != sender.None:
 			c.Separated = append(c.Separated, sender.Entry{Key: p.Key, By: v.Needs, MixedTo: p.At})
 		case v.IsShared:
@@ -132,12 +139,105 @@ func TestEqualProcessesGetTheirStartTimes(t *testing.T) {
 	s.expect(t, `m_total{job="shop",otel_start="20000000000"} 7010000000 100000`,
 		resourceOf(shop, counterOf(20, 7010, 100_000)))
 
-	s.expect(t, "", resourceOf(shop, counterOf(7010, 7012, 1)))
-	if _, why := s.batch.Rejected(); s.batch.RejectedUnits() != 1 || !strings.Contains(why.Error(), "delta") {
-		t.Errorf("a brief process is rejected with %v, want the advice to send deltas", why)
-	}
+	// A brief process keeps the labels that it had.
+	s.expect(t, `m_total{job="shop"} 7012000000 1`, resourceOf(shop+" process.pid=7", counterOf(7010, 7012, 1)))
 	s.expect(t, `m_total{instance="a",job="shop"} 7020000000 1`,
 		resourceOf(shop+" service.instance.id=a", counterOf(7000, 7020, 1)))
+}
+
+const gaugeOf5 = `"gauge":{"dataPoints":[{"timeUnixNano":"7100000000000","asInt":5}]}`
+
+func TestRemnantKeepsTheLabelsOfEarlierStarts(t *testing.T) {
+	t.Parallel()
+	const shop = "service.name=shop host.name=a"
+	s := newSite(t)
+	s.list = sender.NewList([]sender.Entry{
+		{Key: sender.Key{Job: "shop"}, By: sender.ByStartTime, RemovedAt: 7000_000_000},
+	}, 1)
+	s.expect(t, `m_total{host_name="a",job="shop"} 7100000000 9`, resourceOf(shop, counterOf(7100, 7100, 9)))
+	s.expect(t, `m_total{host_name="a",job="shop",otel_start="10000000000"} 7100000000 9`,
+		resourceOf(shop, counterOf(10, 7100, 9)))
+	s.expect(t, `m_total{job="shop"} 7100000000 9`, resourceOf(shop, counterOf(7001, 7100, 9)))
+	s.expect(t, `m{job="shop"} 7100000000 5`, resourceOf(shop, gaugeOf5))
+	if s.applied != 2 {
+		t.Errorf("the remnant was applied %d times, want 2", s.applied)
+	}
+}
+
+func TestEntryWithASelectorLeavesOtherSeriesAlone(t *testing.T) {
+	t.Parallel()
+	within := func(key, value string) metric.Part {
+		part, err := metric.NewPart([]metric.Matcher{{Key: key, Op: metric.MatchAnyOf, Values: []string{value}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return part
+	}
+	export := func(host, customer string) string {
+		attribute := `"attributes":[{"key":"customer","value":{"stringValue":"` + customer + `"}}],"asInt"`
+		return resourceOf("service.name=api host.name="+host,
+			strings.Replace(counterOf(10, 7100, 9), `"asInt"`, attribute, 1))
+	}
+	s := newSite(t)
+	s.list = sender.NewList([]sender.Entry{
+		{Key: sender.Key{Job: "api"}, Within: within("host_name", "b"), By: sender.ByStartTime},
+		{Key: sender.Key{Job: "api"}, Within: within("customer", "globex"), By: sender.ByAttributes},
+	}, 0)
+	s.expect(t, `m_total{customer="globex",host_name="a",job="api"} 7100000000 9, `+
+		`m_total{customer="acme",job="api"} 7100000000 9, `+
+		`m_total{customer="globex",host_name="b",job="api",otel_start="10000000000"} 7100000000 9`,
+		export("a", "globex"), export("b", "acme"), export("b", "globex"))
+}
+
+func TestFullListRejectsOnlyTheSenderThatWouldBeMixed(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.isFull = true
+	for at := 7000; at < 7003; at++ {
+		s.expect(t, fmt.Sprintf(`m_total{job="shop"} %d000000 500, m_total{job="other"} %[1]d000000 7, `+
+			`m_total{__temporality__="delta",job="shop"} %[1]d000000 3`, at),
+			resourceOf("service.name=shop", counterOf(10, at, 500)),
+			resourceOf("service.name=shop", counterOf(20, at, 100_000)),
+			resourceOf("service.name=other", counterOf(20, at, 7)),
+			resourceOf("service.name=shop", sumOf(1, at-1, at, 3)))
+		if _, why := s.batch.Rejected(); s.batch.RejectedUnits() != 1 || !errors.Is(why, inbound.ErrSeparationsFull) {
+			t.Errorf("%d points are rejected with %v", s.batch.RejectedUnits(), why)
+		}
+	}
+}
+
+func TestNumberWithoutAValueIsRejectedAlone(t *testing.T) {
+	t.Parallel()
+	var points []string
+	for i, fields := range []string{
+		`,"asDouble":null`, ``, `,"asdouble":5`, `,"asDouble":0`, `,"asInt":"0"`, `,"flags":1`, `,"asDouble":0.9`,
+	} {
+		points = append(points, fmt.Sprintf(`{"timeUnixNano":"%d000000000"%s}`, 7000+i, fields))
+	}
+	text := requestOf(resourceOf("", `"gauge":{"dataPoints":[`+strings.Join(points, ",")+`]}`))
+	var message metrics.MetricsData
+	errText := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, &message)
+	encoded, err := proto.Marshal(&message)
+	if errText != nil || err != nil {
+		t.Fatal(errText, err)
+	}
+	for asJSON, body := range map[bool][]byte{true: text, false: encoded} {
+		fx := newFixture(t)
+		err := fx.decode(body, asJSON)
+		_, why := fx.batch.Rejected()
+		const want = "m 7003000000 0, m 7004000000 0, m 7005000000 NaN, m 7006000000 0.9"
+		if got := strings.Join(fx.samples, ", "); err != nil || got != want || fx.batch.RejectedUnits() != 3 ||
+			!strings.Contains(why.Error(), "asDouble") {
+			t.Errorf(
+				"JSON=%v: stored %s (%v), and rejected %d with %v",
+				asJSON,
+				got,
+				err,
+				fx.batch.RejectedUnits(),
+				why,
+			)
+		}
+	}
 }
 
 func TestSendersThatCannotBeSeparatedAreNamed(t *testing.T) {

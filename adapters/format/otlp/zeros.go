@@ -36,7 +36,7 @@ func (p *youngPoint) start() int64 { return int64(p.startNanos) / nanosPerMilli 
 func (d *Decoder) noteYoung(name string, p point, arrived arrival) {
 	start := metric.Timestamp(d.start) * metric.Millisecond
 	isYoung := max(arrived.at, d.now.UnixMilli())-d.start < youngMax.Milliseconds()
-	if isYoung && d.sender.probe.IsProcess && start > d.sender.since && valueOrStale(p, totalOf(p)) > 0 &&
+	if isYoung && d.sender.probe.IsProcess && start > d.sender.point.since && valueOrStale(p, totalOf(p)) > 0 &&
 		len(d.young) < trackedMax {
 		d.young = append(
 			d.young,

@@ -21,6 +21,7 @@ type separationJSON struct {
 	Scope     string    `json:"scope,omitzero"`
 	Database  string    `json:"database,omitzero"`
 	Metric    string    `json:"metric,omitzero"`
+	Selector  string    `json:"selector,omitzero"`
 	By        string    `json:"by"`
 	MixedFrom time.Time `json:"mixed_from"`
 	MixedTo   time.Time `json:"mixed_to"`
@@ -41,7 +42,8 @@ func (a *API) getSeparations(x *response.Exchange, r *http.Request, _ map[string
 	for i, e := range entries {
 		list[i] = separationJSON{
 			ID: e.ID(), Job: e.Job, Instance: e.Instance, Scope: e.Scope, Database: e.Database, Metric: e.Metric,
-			By: separatedBy(e), MixedFrom: e.MixedFrom.Time(), MixedTo: e.MixedTo.Time(),
+			Selector: e.Within.String(), By: separatedBy(e),
+			MixedFrom: e.MixedFrom.Time(), MixedTo: e.MixedTo.Time(),
 		}
 	}
 	return x.SendValue(r, http.StatusOK, map[string]any{"senders": list})

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -62,18 +63,19 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 	}
 	atomic := req.Idempotency != nil // the key covers the whole write
 	if err != nil && (atomic || options.RejectStrings) {
-		bad := fault.From(err)
-		return bad.WithKindAndMessage(bad.Kind(), bad.Message()+"; nothing was stored")
+		return nothingStored(fault.From(err))
 	}
 	var rejections inbound.Rejections
 	if !atomic {
 		req.Rejections = &rejections
 	}
-	stored := 0
+	stored, mixed := 0, 0
+	separate := func(ctx context.Context, req *inbound.RecordRequest) (err error) {
+		mixed, err = a.separateDatabase(ctx, databaseOf(p), req)
+		return err
+	}
 	if len(req.Observations) > 0 {
-		reply, err := a.ports.Writer.Record(r, req, writing.Options{Timeout: timeout}, func(ctx context.Context) error {
-			return a.ports.Senders.TagDatabase(ctx, databaseOf(p), req.Observations)
-		})
+		reply, err := a.ports.Writer.Record(r, req, writing.Options{Timeout: timeout}, separate)
 		if err != nil {
 			return err
 		}
@@ -83,14 +85,41 @@ func (a *API) postLines(x *response.Exchange, r *http.Request, _ map[string]stri
 		a.config.Skipped(skipped.Fields)
 		x.Header()[HeaderSkipped] = []string{formatSkipped(skipped)}
 	}
+	if err == nil && mixed > 0 {
+		err = inbound.ErrSeparationsFull
+	}
 	if err == nil {
 		err = rejections.First
 	}
 	if err != nil {
-		return partialWrite(fault.From(err), skipped.Lines+len(rejections.Observations), stored)
+		return partialWrite(fault.From(err), skipped.Lines+mixed+len(rejections.Observations), stored)
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+func nothingStored(why *fault.Error) error {
+	return why.WithKindAndMessage(why.Kind(), why.Message()+"; nothing was stored")
+}
+
+// separateDatabase tags the observations of a separated database. It drops those that would be mixed with the samples
+// of another database, and returns their number.
+func (a *API) separateDatabase(ctx context.Context, database string, req *inbound.RecordRequest) (int, error) {
+	rejected, err := a.ports.Senders.TagDatabase(ctx, database, req.Observations)
+	if err != nil || len(rejected) == 0 {
+		return 0, err
+	}
+	if req.Idempotency != nil { // the key covers the whole write
+		return 0, nothingStored(inbound.ErrSeparationsFull)
+	}
+	kept := req.Observations[:0]
+	for i, o := range req.Observations {
+		if _, isRejected := slices.BinarySearch(rejected, i); !isRejected {
+			kept = append(kept, o)
+		}
+	}
+	req.Observations = kept
+	return len(rejected), nil
 }
 
 // databaseOf returns the database of a write as a bucket of InfluxDB 2.x names it, without the default policy.

@@ -79,14 +79,15 @@ func ReadAll(buf *bytes.Buffer, body io.Reader, length int64) error {
 	return nil
 }
 
-// Record stores and counts samples. prepare, unless nil, runs first, within the same timeout.
+// Record stores and counts samples. prepare, unless nil, runs first, within the same timeout, and may change the
+// request.
 func (w *Writer) Record(
-	r *http.Request, req inbound.RecordRequest, o Options, prepare func(context.Context) error,
+	r *http.Request, req inbound.RecordRequest, o Options, prepare func(context.Context, *inbound.RecordRequest) error,
 ) (inbound.RecordReply, error) {
 	ctx, cancel := o.bound(r, len(req.Observations))
 	defer cancel()
 	if prepare != nil {
-		if err := prepare(ctx); err != nil {
+		if err := prepare(ctx, &req); err != nil || len(req.Observations) == 0 {
 			return inbound.RecordReply{}, err
 		}
 	}

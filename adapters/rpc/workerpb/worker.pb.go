@@ -7000,6 +7000,7 @@ type SenderProbe struct {
 	HasId         bool                   `protobuf:"varint,7,opt,name=has_id,json=hasId,proto3" json:"has_id,omitempty"`
 	IsProcess     bool                   `protobuf:"varint,8,opt,name=is_process,json=isProcess,proto3" json:"is_process,omitempty"`
 	IsCounter     bool                   `protobuf:"varint,9,opt,name=is_counter,json=isCounter,proto3" json:"is_counter,omitempty"`
+	ProcessId     uint64                 `protobuf:"fixed64,10,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"` // 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7095,6 +7096,13 @@ func (x *SenderProbe) GetIsCounter() bool {
 		return x.IsCounter
 	}
 	return false
+}
+
+func (x *SenderProbe) GetProcessId() uint64 {
+	if x != nil {
+		return x.ProcessId
+	}
+	return 0
 }
 
 type ObserveSendersResponse struct {
@@ -7859,7 +7867,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\"S\n" +
 	"\x15ObserveSendersRequest\x12:\n" +
-	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\xfb\x01\n" +
+	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\x9a\x02\n" +
 	"\vSenderProbe\x12\x16\n" +
 	"\x06series\x18\x01 \x01(\x06R\x06series\x12\x1e\n" +
 	"\n" +
@@ -7874,7 +7882,10 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\n" +
 	"is_process\x18\b \x01(\bR\tisProcess\x12\x1d\n" +
 	"\n" +
-	"is_counter\x18\t \x01(\bR\tisCounter\"Z\n" +
+	"is_counter\x18\t \x01(\bR\tisCounter\x12\x1d\n" +
+	"\n" +
+	"process_id\x18\n" +
+	" \x01(\x06R\tprocessId\"Z\n" +
 	"\x16ObserveSendersResponse\x12@\n" +
 	"\bverdicts\x18\x01 \x03(\v2$.raftmetrics.worker.v1.SenderVerdictR\bverdicts\"~\n" +
 	"\rSenderVerdict\x12\x19\n" +

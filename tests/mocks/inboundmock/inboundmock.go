@@ -2237,6 +2237,44 @@ func (c *MockSendersCompareCall) DoAndReturn(f func(context.Context, []inbound.S
 	return c
 }
 
+// EntriesOf mocks base method.
+func (m *MockSenders) EntriesOf(key sender.Key) []sender.Entry {
+	m.ctrl.T.Helper()
+	ret := m.ctrl.Call(m, "EntriesOf", key)
+	ret0, _ := ret[0].([]sender.Entry)
+	return ret0
+}
+
+// EntriesOf indicates an expected call of EntriesOf.
+func (mr *MockSendersMockRecorder) EntriesOf(key any) *MockSendersEntriesOfCall {
+	mr.mock.ctrl.T.Helper()
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "EntriesOf", reflect.TypeOf((*MockSenders)(nil).EntriesOf), key)
+	return &MockSendersEntriesOfCall{Call: call}
+}
+
+// MockSendersEntriesOfCall wrap *gomock.Call
+type MockSendersEntriesOfCall struct {
+	*gomock.Call
+}
+
+// Return rewrite *gomock.Call.Return
+func (c *MockSendersEntriesOfCall) Return(arg0 []sender.Entry) *MockSendersEntriesOfCall {
+	c.Call = c.Call.Return(arg0)
+	return c
+}
+
+// Do rewrite *gomock.Call.Do
+func (c *MockSendersEntriesOfCall) Do(f func(sender.Key) []sender.Entry) *MockSendersEntriesOfCall {
+	c.Call = c.Call.Do(f)
+	return c
+}
+
+// DoAndReturn rewrite *gomock.Call.DoAndReturn
+func (c *MockSendersEntriesOfCall) DoAndReturn(f func(sender.Key) []sender.Entry) *MockSendersEntriesOfCall {
+	c.Call = c.Call.DoAndReturn(f)
+	return c
+}
+
 // HaveSamples mocks base method.
 func (m *MockSenders) HaveSamples(ctx context.Context, series []metric.Series, within metric.Interval) (map[string]bool, error) {
 	m.ctrl.T.Helper()
@@ -2276,50 +2314,49 @@ func (c *MockSendersHaveSamplesCall) DoAndReturn(f func(context.Context, []metri
 	return c
 }
 
-// Separation mocks base method.
-func (m *MockSenders) Separation(key sender.Key) sender.Entry {
+// NoteApplied mocks base method.
+func (m *MockSenders) NoteApplied(ctx context.Context, entries []sender.Entry) {
 	m.ctrl.T.Helper()
-	ret := m.ctrl.Call(m, "Separation", key)
-	ret0, _ := ret[0].(sender.Entry)
-	return ret0
+	m.ctrl.Call(m, "NoteApplied", ctx, entries)
 }
 
-// Separation indicates an expected call of Separation.
-func (mr *MockSendersMockRecorder) Separation(key any) *MockSendersSeparationCall {
+// NoteApplied indicates an expected call of NoteApplied.
+func (mr *MockSendersMockRecorder) NoteApplied(ctx, entries any) *MockSendersNoteAppliedCall {
 	mr.mock.ctrl.T.Helper()
-	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "Separation", reflect.TypeOf((*MockSenders)(nil).Separation), key)
-	return &MockSendersSeparationCall{Call: call}
+	call := mr.mock.ctrl.RecordCallWithMethodType(mr.mock, "NoteApplied", reflect.TypeOf((*MockSenders)(nil).NoteApplied), ctx, entries)
+	return &MockSendersNoteAppliedCall{Call: call}
 }
 
-// MockSendersSeparationCall wrap *gomock.Call
-type MockSendersSeparationCall struct {
+// MockSendersNoteAppliedCall wrap *gomock.Call
+type MockSendersNoteAppliedCall struct {
 	*gomock.Call
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockSendersSeparationCall) Return(arg0 sender.Entry) *MockSendersSeparationCall {
-	c.Call = c.Call.Return(arg0)
+func (c *MockSendersNoteAppliedCall) Return() *MockSendersNoteAppliedCall {
+	c.Call = c.Call.Return()
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockSendersSeparationCall) Do(f func(sender.Key) sender.Entry) *MockSendersSeparationCall {
+func (c *MockSendersNoteAppliedCall) Do(f func(context.Context, []sender.Entry)) *MockSendersNoteAppliedCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockSendersSeparationCall) DoAndReturn(f func(sender.Key) sender.Entry) *MockSendersSeparationCall {
+func (c *MockSendersNoteAppliedCall) DoAndReturn(f func(context.Context, []sender.Entry)) *MockSendersNoteAppliedCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
 
 // TagDatabase mocks base method.
-func (m *MockSenders) TagDatabase(ctx context.Context, database string, observations []metric.Observation) error {
+func (m *MockSenders) TagDatabase(ctx context.Context, database string, observations []metric.Observation) ([]int, error) {
 	m.ctrl.T.Helper()
 	ret := m.ctrl.Call(m, "TagDatabase", ctx, database, observations)
-	ret0, _ := ret[0].(error)
-	return ret0
+	ret0, _ := ret[0].([]int)
+	ret1, _ := ret[1].(error)
+	return ret0, ret1
 }
 
 // TagDatabase indicates an expected call of TagDatabase.
@@ -2335,19 +2372,19 @@ type MockSendersTagDatabaseCall struct {
 }
 
 // Return rewrite *gomock.Call.Return
-func (c *MockSendersTagDatabaseCall) Return(arg0 error) *MockSendersTagDatabaseCall {
-	c.Call = c.Call.Return(arg0)
+func (c *MockSendersTagDatabaseCall) Return(rejected []int, arg1 error) *MockSendersTagDatabaseCall {
+	c.Call = c.Call.Return(rejected, arg1)
 	return c
 }
 
 // Do rewrite *gomock.Call.Do
-func (c *MockSendersTagDatabaseCall) Do(f func(context.Context, string, []metric.Observation) error) *MockSendersTagDatabaseCall {
+func (c *MockSendersTagDatabaseCall) Do(f func(context.Context, string, []metric.Observation) ([]int, error)) *MockSendersTagDatabaseCall {
 	c.Call = c.Call.Do(f)
 	return c
 }
 
 // DoAndReturn rewrite *gomock.Call.DoAndReturn
-func (c *MockSendersTagDatabaseCall) DoAndReturn(f func(context.Context, string, []metric.Observation) error) *MockSendersTagDatabaseCall {
+func (c *MockSendersTagDatabaseCall) DoAndReturn(f func(context.Context, string, []metric.Observation) ([]int, error)) *MockSendersTagDatabaseCall {
 	c.Call = c.Call.DoAndReturn(f)
 	return c
 }
