@@ -87,6 +87,9 @@ func (q *queryable) pushdownAll(ctx context.Context, f *pushdownFinder) (map[par
 			i := of[k]
 			q.samplesRead += table.SamplesRead
 			for _, g := range table.Groups {
+				if q.endsIfSeparated && slices.ContainsFunc(g.Tags, isStartTag) {
+					return nil, errSeparated
+				}
 				g.Tags = asLabels(g.Tags)
 				if f.found[i].byName {
 					g.Tags = append(g.Tags, metric.Tag{Key: model.MetricNameLabel, Value: some[k].Metric.String()})

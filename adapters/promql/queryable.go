@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/consistency"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/sender"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -32,6 +33,8 @@ type queryable struct {
 	cost         cost
 	memory       *outbound.MemoryScope
 	closers      []func()
+	// endsIfSeparated makes a series with sender.StartLabel end the evaluation, see separated.go.
+	endsIfSeparated bool
 	// sliceStepsMin is 0 unless the evaluation may ask for slices of days, see days.go.
 	sliceStepsMin int64
 	// onGrid is true for the first matcher of each selector that reads nothing between the windows of its steps.
@@ -185,6 +188,10 @@ func (q *querier) fill(ctx context.Context, sets []*seriesSet) error {
 		for _, found := range all {
 			summary := found.Summary()
 			s := &series{labels: labelsOf(&b, found.Series), isDelta: found.Series.Tags().IsDelta()}
+			if q.endsIfSeparated && s.labels.Has(sender.StartLabel) {
+				q.failure = errSeparated
+				return errSeparated
+			}
 			s.setSamples(of, found)
 			if s.isDelta {
 				deltaSeries = append(deltaSeries, found.Series)
