@@ -24,6 +24,14 @@ type Choice struct {
 	Decides []string
 }
 
+// These are in the Decides of a Choice.
+const (
+	// OtherTime marks the choice of another time column, because some rows lack the usual one.
+	OtherTime = "other time"
+	// SkipsUntimed has those rows skipped instead. No flag does that.
+	SkipsUntimed = "skips untimed rows"
+)
+
 // Flag is an option of the command line, without its dashes. Its values replace the given ones; none removes it.
 type Flag struct {
 	Name   string

@@ -33,7 +33,7 @@ type Deletion struct {
 // Selection selects the samples of some metrics between two times, inclusive.
 type Selection struct {
 	Metrics []string
-	// Tags has the allowed values of each key that it names.
+	// Tags has the allowed values of each key that it names. The empty value allows series without the key.
 	Tags     []metric.Tag
 	From, To metric.Timestamp
 }

@@ -49,13 +49,17 @@ func (f *Footprint) Metrics() []string { return slices.Sorted(maps.Keys(f.metric
 // Keys returns the tag keys that any series has, ascending.
 func (f *Footprint) Keys() []string { return slices.Sorted(maps.Keys(f.tags)) }
 
+// IsInAll reports whether every series has a tag.
+func (f *Footprint) IsInAll(key string) bool {
+	return f.tags[key] != nil && f.tags[key].series == f.series
+}
+
 // Values returns the values of a tag, or nil if they are many or some series lacks it.
 func (f *Footprint) Values(key string) []string {
-	use := f.tags[key]
-	if use == nil || use.series < f.series || len(use.values) > footprintValuesMax {
+	if !f.IsInAll(key) || len(f.tags[key].values) > footprintValuesMax {
 		return nil
 	}
-	return slices.Sorted(slices.Values(use.values))
+	return slices.Sorted(slices.Values(f.tags[key].values))
 }
 
 // Region says where some stored samples are. A selection that covers it, and has as many samples, has no others.
@@ -68,11 +72,16 @@ type Region struct {
 
 // AddRow adds a sample.
 func (g *Region) AddRow(r InputRow) {
-	if g.Samples == 0 {
-		g.From, g.To = r.At, r.At
-	}
 	g.Add(r.Series)
-	g.From = min(g.From, r.At)
-	g.To = max(g.To, r.At)
+	g.AddTime(r.At)
+}
+
+// AddTime adds a sample of a series that the region has.
+func (g *Region) AddTime(at metric.Timestamp) {
+	if g.Samples == 0 {
+		g.From, g.To = at, at
+	}
+	g.From = min(g.From, at)
+	g.To = max(g.To, at)
 	g.Samples++
 }

@@ -6,6 +6,12 @@ import "github.com/raftmetrics/raftmetrics/domain/metric"
 // tables use for "never".
 const Untimed = metric.TimestampMax - 1
 
+// StoredSource is the InputRow.Source of a stored sample.
+const StoredSource = ^uint32(0)
+
+// WindowOf numbers the windows of 18 minutes, within which an import keeps the rows of a series together.
+func WindowOf(at metric.Timestamp) int64 { return int64(at >> 30) }
+
 // InputRow is a row of an import on its way to the server.
 type InputRow struct {
 	Identity

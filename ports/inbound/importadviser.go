@@ -22,10 +22,12 @@ type ImportSummary struct {
 	Files        []string
 	IsRereadable bool // none of them is a pipe
 	IsDryRun     bool
-	IsNew        bool // see ImportIdentity
+	IsNew, Syncs bool // see ImportIdentity
 	NamesIDs     bool // the user has named the column with IDs
 	// NamedTags has the tags that the user has named to tell events apart, as they were typed.
 	NamedTags []string
+	// Constants has the keys of the tags that are added to all rows.
+	Constants []string
 
 	Roles       guess.Roles      // of the last table
 	RolesDiffer bool             // between the tables

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 )
 
 // ImportInput is all files of one import. Read and Stream are called once each, in this order.
@@ -14,27 +15,28 @@ type ImportInput interface {
 	// Read visits the rows that may be in any order, and validates what it can of the others.
 	Read(ctx context.Context, visit func(merge.InputRow) error) error
 	// Identity says what tells the rows that Read has visited so far from stored samples.
-	Identity(ctx context.Context) ImportIdentity
+	Identity() ImportIdentity
 	// Stream visits the rows that are sent as they come: those of native exports.
 	Stream(ctx context.Context, visit func(merge.InputRow) error) error
 	// Summary says what is known about the input so far.
 	Summary() ImportSummary
-	// Try reads all tables again with a choice, and returns the error that an import would stop at.
-	Try(ctx context.Context, c guess.Choice) error
+	// Try reads all tables again with a choice, and returns the error that an import would stop at. It passes their rows
+	// to visit, unless that is nil.
+	Try(ctx context.Context, c guess.Choice, visit func(merge.InputRow)) error
 }
 
 // ImportIdentity says which rows of an input are the same as stored samples of another series or time.
 type ImportIdentity struct {
 	// NamedTags are the keys that the user has chosen. Events with one ID are distinct if they differ in one of them.
 	NamedTags []string
-	// NewTags has the keys, by metric, that are columns of a table, and that some stored series lack.
-	NewTags map[metric.Metric][]string
-	// DroppedTags has the keys, by metric, that stored series have, and that are no tags of a table.
-	DroppedTags map[metric.Metric][]string
-	// ChangingTags has the keys, by metric, that a table and stored series have, and that a later export may change.
-	ChangingTags map[metric.Metric][]string
-	// Columns has all names in the header of the last table.
-	Columns []string
+	// Sources has those keys by their origin.
+	Sources revision.Keys
+	// ColumnTags has the tags of all tables.
+	ColumnTags []string
+	// Period is the time range that the user has stated. The input has no rows outside it.
+	Period revision.Period
+	// ClosedBefore is the end of the days that are closed for the archive, or nil.
+	ClosedBefore *metric.Timestamp
 	// Zone is that of the times without an offset. It is nil if there are none.
 	Zone *time.Location
 	// Moves has an event removed from its former series or time, once its row is stored. If one of them may be
@@ -46,6 +48,8 @@ type ImportIdentity struct {
 	CountsOnce bool
 	// Adds says that rows which only resemble stored samples, or rows of another file, are further samples.
 	Adds bool
+	// Syncs has the stored samples of the input's source and time range deleted that the input lacks.
+	Syncs bool
 }
 
 // UploadReply says what an Uploader has found in an input that it has sent.
@@ -61,19 +65,11 @@ type UploadReply struct {
 // Matches are the rows of an input that may be the same as other rows or as stored samples.
 type Matches struct {
 	Count int
-	// Row and Other are the match with the first line. The Source of a stored sample is StoredSource.
+	// Row and Other are the match with the first line. The Source of a stored sample is merge.StoredSource.
 	Row, Other merge.InputRow
 	// Tags has the keys in which any of the matches differ, in ascending order.
 	Tags []string
 }
-
-// LacksID reports whether the row has no ID, but the stored sample has one.
-func (m Matches) LacksID() bool {
-	return m.Other.Source == StoredSource && !m.Other.ID.IsZero() && m.Row.ID.IsZero()
-}
-
-// StoredSource is the merge.InputRow.Source of a stored sample.
-const StoredSource = ^uint32(0)
 
 // Doubling is the way in which an input would count twice, or lose a value.
 type Doubling uint8
@@ -84,8 +80,6 @@ const (
 	TwoValues Doubling = iota + 1
 	// KnownID is a row whose ID and second are stored, or in another file, with other tags or another fraction.
 	KnownID
-	// OtherTags is a row that is a stored sample with other tag keys.
-	OtherTags
 	// DoubtfulID is a KnownID that may be another event, because the values differ or several events match.
 	DoubtfulID
 	// OtherSource is a KnownID that may be another event, because the input lacks further events with the stored tags.
@@ -96,34 +90,26 @@ const (
 	OtherTime
 	// OtherZone is a row that is stored with its time read in another zone.
 	OtherZone
-	// Overlap is a row without an ID whose series and time another file or the server has.
+	// Overlap is a row without an ID whose series and time another file has, or a stored one that a pipe repeats.
 	Overlap
-	// ChangedTags is a row without an ID that is a stored sample with other values of ImportIdentity.ChangingTags.
-	ChangedTags
+	// Revision is an input that has a revision.Finding, or with Syncs a revision.Refusal.
+	Revision
 )
 
 // Overlaps counts the rows of an Overlap, as far as the ImportIdentity leaves them open.
 type Overlaps struct {
 	// Common rows are in an earlier file, too. Rival rows have other values than it has at their series and time.
 	Common, Rival int
-	// Repeated rows are stored already, and would be appended. Differing rows have other values than are stored.
-	Repeated, Differing int
+	// Repeated rows are stored already, and would be appended.
+	Repeated int
 }
 
 // DoublingError is the error for an input of which nothing is stored.
 type DoublingError struct {
 	Doubling Doubling
 	Matches  Matches
-	// For OtherTags and ChangedTags, Stored has the stored samples that the input repeats or revises. NeedsNewTags says
-	// that only the new tags keep some of its other rows apart.
-	Stored       merge.Region
-	NeedsNewTags bool
-	// Revised counts the samples in Stored whose row has another value. HasRivals says that series like theirs have
-	// more samples at some times than the input has rows, so that they may be another source's.
-	Revised   int
-	HasRivals bool
-	// HasOtherConstant says that all of Stored has a tag that no column can have supplied, as another source would.
-	HasOtherConstant bool
+	// Diff is set for Revision.
+	Diff *revision.Diff
 	// Overlaps is set for Overlap.
 	Overlaps Overlaps
 	// StoredOffset is, for OtherZone, the offset from UTC with which the match has been stored.

@@ -121,6 +121,7 @@ func (s *site) run(wantCode int, line, stdin string) string {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, nodetest.Binary(), strings.Fields(line)...)
 	cmd.Dir, cmd.Env = s.folder, []string{"RAFTMETRICS_SERVER=" + s.process.URL, "AUTH_TOKEN=" + node.Token}
+	cmd.Env = append(cmd.Env, "TMPDIR="+s.folder)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != wantCode {
 		s.t.Fatalf("%s: %v, want exit code %d\n%s%s", line, err, wantCode, &stdout, &stderr)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/domain/archive"
+	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
 // imports imports content, which is both the file F and standard input, and checks the output and the count of m.
@@ -73,17 +74,66 @@ func TestPipeStoresWhatItReports(t *testing.T) {
 	s.imports(batch, "-", 0, "1", "stored 1 sample")
 	s.run(0, "rm m --yes", "")
 	s.imports(batch, "-", 0, "1", "stored 1 sample")
-	s.imports("date,m\n2026-01-02,2\n", "-", 0, "2", "stored 1 sample")
+	s.imports("date,m\n2026-01-02,2\n", "-", 2, "1", "import - --again < ")
+	s.imports("date,m\n2026-01-02,2\n", "- --again", 0, "2", "stored 1 sample")
 	s.imports(batch, "-", 2, "2", "the server has 1 row already", "import - --once", "import - --again")
 	s.imports(batch, "- --again", 0, "3", "stored 1 sample")
 	var long strings.Builder
 	for i := range 25_000 {
 		fmt.Fprintf(&long, "m %d %d\n", i, 1767400000+i)
 	}
-	s.imports(long.String()+"m 1 1767312000\n", "-", 2, "3", "the server has 1 row already")
-	s.imports(long.String()+"m 1 1767312000\n", "- --once", 0, "25003", "stored 25000 of 25001")
+	const stored = "m 1 1767312000\nm 2 1767312000\nm 1 1767312000\n"
+	s.imports(long.String()+stored, "-", 2, "3", "the server has 3 rows already")
+	s.imports(long.String()+stored, "- --once", 0, "25003", "stored 25000 of 25003")
 	s.imports(strings.Repeat("m 1\n", 25_000), "-", 0, "50003", "stored 25000 samples")
 	s.imports(long.String()+"m{a=\"\xf6\"} 1\n", "- --once", 2, "50003", "line 25001 is not UTF-8", "windows-1250")
+}
+
+func TestStoppedPipeIsKept(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.imports("m 1 1767323045\n", "-", 0, "1", "stored 1 sample")
+	for _, content := range []string{"m 2 1767323045\n", "time,m\n1767323045,2\n"} {
+		_, rest, _ := strings.Cut(s.run(2, "import -", content), "import - --sync < ")
+		path, _, _ := strings.Cut(rest, "\n")
+		if saved, err := os.ReadFile(path); err != nil || string(saved) != content {
+			t.Errorf("%q has %q, %v; want %q", path, saved, err, content)
+		}
+	}
+	s.imports("m 2 1767323045\n", "- --sync", 0, "1", "replacing 1 stored sample with 1")
+}
+
+func TestImportWithFewScopes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	const writer, editor = "writer-0123456789abcdef", "editor-0123456789abcdef"
+	s.check(os.WriteFile(s.path("tokens"), []byte("w write "+writer+"\ne read,write "+editor+"\n"), 0o600))
+	s.start("guarded", "TOKENS_FILE="+s.path("tokens"), "AUTH_TOKEN="+node.Token)
+	const rows = "date,m\n2026-01-01,1\n2026-01-02,2\n2026-01-03,3\n"
+	s.imports(rows, "- --token "+writer, 0, "3", "stored 3 samples")
+	s.imports(rows, "- --token "+writer, 2, "3", "3 rows already", "--once", "--again")
+	s.imports(rows, "- --once --token "+writer, 0, "3", "may have been stored already")
+	revised := strings.Replace(rows, "01-02,2", "01-04,2", 1) + "2026-01-05,4\n"
+	s.imports(revised, "F --sync --token "+writer, 1, "3", "scope")
+	s.imports(revised, "F --sync --token "+editor, 1, "3", "nothing was stored")
+	s.imports(revised, "F --sync", 0, "4", "deleted 1 stored sample")
+	s.imports(rows, "- --again --token "+writer, 0, "7", "stored 3 samples")
+}
+
+func TestSyncLeavesClosedDays(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	export := func(first, second string) string {
+		return "time,stage,m\n" + s.hours("%d,"+first+",1", 4, 3) + s.hours("%d,won,1", 3, 1) +
+			s.hours("%d,"+second+",1", 1, 0)
+	}
+	s.imports(export("lead", "lead"), "F", 0, "96", "stored 96")
+	s.run(0, "archive set URL --after 1d --keep-local 2d", "")
+	s.awaitDrop(2)
+	s.imports(export("lead", "won"), "F --sync --from 1970 --to now", 0, "96", "deleted 24 stored samples")
+	closed := (s.today - 1).Start().String()
+	s.imports(export("won", "lost"), "F --sync", 2, "96", "archive reopen", "--from "+closed)
+	s.imports(export("won", "lost"), "F --sync --from "+closed, 0, "96", "72 samples outside the period", "deleted 24")
 }
 
 func TestImportOfEventIDs(t *testing.T) {
@@ -120,7 +170,7 @@ func TestLineProtocolIsNoCorrectionOfDeltas(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.imports("m,__temporality__=delta value=1 1767323045\n", "F", 0, "1", "stored 1")
-	s.imports("time,m\n1767323045,2\n", "F --replace", 1, "1", "nothing was replaced")
+	s.imports("time,m\n1767323045,2\n", "F --replace --add", 1, "1", "nothing was replaced")
 	s.imports("m value=2 1767323045\n", "F", 0, "2", "stored 1")
 }
 

@@ -19,7 +19,17 @@ var (
 	shellWord = regexp.MustCompile(`'[^']*'|\S+`)
 )
 
-func printed(output string) (commands []command) {
+// printed returns the commands that may be repeated.
+func printed(output string) []command {
+	return slices.DeleteFunc(allPrinted(output), func(c command) bool { return strings.Contains(c.line, "--again") })
+}
+
+// having returns the commands with a text.
+func having(commands []command, text string) []command {
+	return slices.DeleteFunc(slices.Clone(commands), func(c command) bool { return !strings.Contains(c.line, text) })
+}
+
+func allPrinted(output string) (commands []command) {
 	for _, m := range advice.FindAllStringSubmatch(output, -1) {
 		commands = append(commands, command{meaning: m[1], line: m[2]})
 	}
@@ -41,8 +51,8 @@ func (c command) steps() (steps [][]string) {
 // follow runs a printed command, and confirms its deletion.
 func (s *shop) follow(c command) (code int, stderr string) {
 	s.t.Helper()
-	if strings.Contains(c.line, "--yes") || strings.Contains(c.line, "--again") {
-		s.t.Errorf("%s deletes unasked, or appends", c.line)
+	if strings.Contains(c.line, "--yes") {
+		s.t.Errorf("%s deletes unasked", c.line)
 	}
 	for _, args := range c.steps() {
 		if args[0] == "rm" {
@@ -65,6 +75,14 @@ func (s *shop) imports(content string, wantCode int, flags ...string) []command 
 	return printed(stderr + s.stdout.String())
 }
 
+// sum returns the count and the cents of all customers and days.
+func (t totals) sum() (all [2]int) {
+	for _, total := range t {
+		all = [2]int{all[0] + total[0], all[1] + total[1]}
+	}
+	return all
+}
+
 // followAll runs each command twice, and expects a count and a sum of cents after each run.
 func (s *shop) followAll(commands []command, wantCommands int, metric string, want [2]int) {
 	s.t.Helper()
@@ -73,17 +91,13 @@ func (s *shop) followAll(commands []command, wantCommands int, metric string, wa
 	}
 	for i := range 2 * len(commands) {
 		code, stderr := s.follow(commands[i/2])
-		var got [2]int
-		for _, total := range s.totals(metric) {
-			got = [2]int{got[0] + total[0], got[1] + total[1]}
-		}
-		if code != cli.ExitOK || got != want {
+		if got := s.totals(metric).sum(); code != cli.ExitOK || got != want {
 			s.t.Fatalf("%s: exit code %d and %v, want %v\n%s", commands[i/2].line, code, got, want, stderr)
 		}
 	}
 }
 
-// TestOtherTagsConserveMoney imports a ledger without its IDs, then with other tag columns, and follows all advice.
+// TestOtherTagsConserveMoney imports a ledger without its IDs, then with other tag columns, and follows the advice.
 func TestOtherTagsConserveMoney(t *testing.T) {
 	s := newShop(t)
 	for _, seed := range s.seeds(ledgers / 3) {
@@ -97,11 +111,11 @@ func TestOtherTagsConserveMoney(t *testing.T) {
 		s.imports(content, cli.ExitOK, slices.Concat(flags, []string{"--tag", "customer"})...)
 		other := pick(l.random, []string{"--tag", "id"}, []string{"--tag", "id", "--tag", "customer", "--replace"})
 		commands := s.imports(content, cli.ExitUsage, slices.Concat(flags, other)...)
-		if len(commands) != 2 {
-			t.Errorf("seed %d: printed %q, want the stored tags and the further one", seed, commands)
+		if commands = append(having(commands, "--sync"), having(commands, " rm ")...); len(commands) != 1 {
+			t.Errorf("seed %d: printed %q, want one command that supersedes the stored rows", seed, commands)
 		}
 		for _, c := range commands {
-			if code, stderr := s.follow(c); code != cli.ExitOK || !maps.Equal(s.totals(name), l.totals()) {
+			if code, stderr := s.follow(c); code != cli.ExitOK || s.totals(name).sum() != l.totals().sum() {
 				t.Errorf("seed %d: %s has changed the totals, or failed\n%s", seed, c.line, stderr)
 			}
 		}
@@ -139,7 +153,7 @@ func TestAdviceTellsShopsApartAndNotStatuses(t *testing.T) {
 	flags := []string{"--id", "id", "--value", "amount", "--metric", "m"}
 	s.imports(fmt.Sprintf(orders, "north", "paid"), cli.ExitOK, flags...)
 	choices := s.imports(fmt.Sprintf(orders, "south", "open"), cli.ExitUsage, flags...)
-	byShop := slices.DeleteFunc(choices, func(c command) bool { return !strings.Contains(c.line, "--tag Shop") })
+	byShop := having(choices, "--source Shop")
 	want := [2]int{2, 10000}
 	s.followAll(byShop, 1, "m", want)
 
@@ -196,13 +210,14 @@ func TestChangedRowsWithoutIDsCountOnce(t *testing.T) {
 	s.followAll(first, 1, "items", want)
 	s.save("table.csv", fmt.Sprintf(items, "paid"))
 	_, stderr := s.follow(first[0])
-	s.followAll(printed(stderr)[:1], 1, "items", want)
+	s.followAll(having(printed(stderr), "--sync"), 1, "items", want)
 
 	const orders = header + "1,2025-10-20,acme,%[1]s,10\n2,2025-10-21,acme,%[1]s,15\n"
 	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "all")
-	s.followAll(s.imports(fmt.Sprintf(orders, "paid"), cli.ExitUsage, "--metric", "all")[:1], 1, "all", [2]int{2, 2500})
+	commands := s.imports(fmt.Sprintf(orders, "paid"), cli.ExitUsage, "--metric", "all")
+	s.followAll(having(commands, "--sync"), 1, "all", [2]int{2, 2500})
 
-	// Another column changes only if the user says so.
+	// A column that changes is not offered as that of a source.
 	stages := strings.Replace(orders, "status", "stage", 1)
 	flags := []string{"--metric", "deals", "--tag", "customer", "--changing-tag", "stage", "--value", "amount"}
 	s.imports(fmt.Sprintf(stages, "lead"), cli.ExitOK, flags...)
@@ -213,7 +228,7 @@ func TestChangedRowsWithoutIDsCountOnce(t *testing.T) {
 	s.imports(fmt.Sprintf(orders, "open"), cli.ExitOK, "--metric", "events", "--id", "order_id")
 	for _, status := range []string{"open", "paid"} {
 		code, stderr := s.run("import", s.save("table.csv", fmt.Sprintf(orders, status)), "--metric", "events")
-		if code != cli.ExitUsage || !strings.Contains(stderr, "column with --id") || len(printed(stderr)) != 1 {
+		if code != cli.ExitUsage || !strings.Contains(stderr, "IDs with --id") || strings.Contains(stderr, "--sync") {
 			t.Errorf("%s: exit code %d\n%s", status, code, stderr)
 		}
 	}
@@ -230,10 +245,10 @@ func TestFilesForEachStatusAreNoChanges(t *testing.T) {
 		}
 		return text.String()
 	}
-	s.imports(log("failed", 21, 22), cli.ExitOK)
-	s.imports(log("ok", 20, 21, 22, 23), cli.ExitOK)
-	s.imports(log("ok", 20, 21, 22, 23, 24), cli.ExitOK)
-	s.imports(log("failed", 21, 22, 24), cli.ExitOK)
+	s.imports(log("failed", 21, 22), cli.ExitOK, "--source", "status")
+	s.imports(log("ok", 20, 21, 22, 23), cli.ExitOK, "--source", "status")
+	s.imports(log("ok", 20, 21, 22, 23, 24), cli.ExitOK, "--source", "status")
+	s.imports(log("failed", 21, 22, 24), cli.ExitOK, "--source", "status")
 	if got, want := s.totals("m")["acme 2025-10-24"], [2]int{2, 200}; got != want {
 		t.Errorf("the last day has %v, want %v", got, want)
 	}
@@ -258,10 +273,12 @@ func TestAdviceAfterAnImport(t *testing.T) {
 
 	// A second shop has equal rows, and keeps them.
 	s.imports(bill("shops"), cli.ExitOK, flags("shops")...)
-	s.followAll(s.imports(bill("shops"), cli.ExitOK, flags("shops", "--tag", "shop=south")...),
+	s.followAll(s.imports(bill("shops"), cli.ExitOK, flags("shops", "--tag", "shop=south", "--source", "shop")...),
 		1, "shops", [2]int{40, 10000})
 	// No tag selects only the first shop, so no command may delete.
-	s.followAll(s.imports(bill("shops"), cli.ExitUsage, flags("shops")...), 1, "shops", [2]int{40, 10000})
+	if commands := having(s.imports(bill("shops"), cli.ExitUsage, flags("shops")...), " rm "); len(commands) > 0 {
+		t.Errorf("printed %q, which would delete the other shop", commands)
+	}
 	s.imports("date,customer,mixed\n2025-10-05,acme,7\n", cli.ExitOK)
 	if commands := s.imports(bill("mixed"), cli.ExitOK, flags("mixed", "--add")...); len(commands) > 0 {
 		t.Errorf("printed %q, which would delete the row of another file", commands)
@@ -272,7 +289,7 @@ func TestAdviceAfterAnImport(t *testing.T) {
 
 	const events = "date,order,paid\n2025-10-01,a1,1.5\n2025-10-02,a2,2.5\n"
 	s.imports(events, cli.ExitOK)
-	s.followAll(s.imports(events, cli.ExitUsage, "--id", "order"), 1, "paid", [2]int{2, 400})
+	s.followAll(s.imports(events, cli.ExitUsage, "--id", "order")[:1], 1, "paid", [2]int{2, 400})
 
 	const orders = "Ordered,Shipped,net (€),tax\n2025-10-01,2025-10-03,1.5,0.5\n2025-10-01,2025-10-04,2.5,0.5\n"
 	s.followAll(s.imports(orders, cli.ExitUsage)[:1], 1, "tax", [2]int{2, 100})
@@ -310,16 +327,13 @@ func TestOneCommandSettlesAStop(t *testing.T) {
 // TestRevisedRowsCountOnce imports a bill, and then an export with a further column and other costs in its last days.
 func TestRevisedRowsCountOnce(t *testing.T) {
 	s := newShop(t)
-	for i, name := range []string{"kept", "deleted"} {
-		var first, later strings.Builder
-		for day := 1; day <= 20; day++ {
-			fmt.Fprintf(&first, "\n2025-10-%02d,storage,%d", day, 10+day)
-			fmt.Fprintf(&later, "\n2025-10-%02d,storage,red,%d", day, 10+day+5*(day/18))
-		}
-		s.imports("day,service,"+name+first.String(), cli.ExitOK)
-		commands := s.imports("day,service,owner,"+name+later.String(), cli.ExitUsage)
-		s.followAll(commands[i:i+1], 1, name, [2]int{20, 42500})
+	var first, later strings.Builder
+	for day := 1; day <= 20; day++ {
+		fmt.Fprintf(&first, "\n2025-10-%02d,storage,%d", day, 10+day)
+		fmt.Fprintf(&later, "\n2025-10-%02d,storage,red,%d", day, 10+day+5*(day/18))
 	}
+	s.imports("day,service,cost"+first.String(), cli.ExitOK)
+	s.followAll(s.imports("day,service,owner,cost"+later.String(), cli.ExitUsage)[:1], 1, "cost", [2]int{20, 42500})
 }
 
 // TestUntidyTables follows the advice for a row of totals, error messages, a split meter and a zone in a name.
@@ -415,7 +429,8 @@ func TestOverlapsStop(t *testing.T) {
 		}
 	}
 	f("common", "", []string{"01,1 02,2", "02,2 03,4"}, [2]int{3, 700}, [2]int{4, 900}, [2]int{4, 900})
-	f("revised", "01,1 02,2", []string{"01,1 02,3 03,4"}, [2]int{3, 800}, [2]int{4, 1000})
+	f("revised", "01,1 02,2", []string{"01,1 02,3 03,4"},
+		[2]int{3, 800}, [2]int{3, 800}, [2]int{5, 1100}, [2]int{4, 1000})
 	f("both", "", []string{"01,1 02,2", "01,1 02,3"}, [2]int{2, 400}, [2]int{3, 600}, [2]int{4, 700}, [2]int{4, 700})
 }
 
@@ -425,7 +440,7 @@ func TestScheduledImportsKeepTheirFlag(t *testing.T) {
 	growing := "date,m"
 	s.imports("date,m\n2025-01-01,100", cli.ExitOK)
 	commands := s.imports(growing+"\n2025-01-01,1", cli.ExitUsage, "--dry-run")
-	if !strings.Contains(commands[1].line, "--add") {
+	if len(having(commands, "--add")) != 1 {
 		t.Fatalf("printed %q, want --add", commands)
 	}
 	for i := range 4 {

@@ -67,7 +67,7 @@ func (w *world) importRevised() error {
 		archived,
 		w.importing(&edit{name: "revised", kind: oracle.Events, mode: uniting}, rows, file).attempt,
 	)
-	if !mentions(err, "exit status 2") || !mentions(err, "other values") {
+	if !mentions(err, "exit status 2") || !mentions(err, "would count twice") {
 		return errors.Join(errors.New("a revised value does not stop the import"), err)
 	}
 	return w.audit(oracle.Events)
@@ -98,6 +98,40 @@ func (w *world) importRetagged() error {
 		return errors.Join(errors.New("a changed tag does not stop the import"), err)
 	}
 	return w.audit(oracle.Events)
+}
+
+// importSynced moves the events of a host from one timestamp to its next, with other values. All lack IDs.
+func (w *world) importSynced() error {
+	all := w.samples[oracle.Events]
+	for _, first := range w.open(oracle.Events, all) {
+		own := slices.DeleteFunc(slices.Clone(all), func(s oracle.Sample) bool {
+			return s.Host != first.Host || s.At.Before(first.At)
+		})
+		slices.SortFunc(own, func(a, b oracle.Sample) int { return a.At.Compare(b.At) })
+		next := slices.IndexFunc(own, func(s oracle.Sample) bool { return s.At.After(first.At) })
+		if next < 0 {
+			continue
+		}
+		last := own[next].At
+		rows := slices.DeleteFunc(own, func(s oracle.Sample) bool { return s.At.After(last) })
+		if len(identified(rows)) > 0 {
+			continue
+		}
+		for i := range next {
+			rows[i].At, rows[i].Value = last, w.value()
+		}
+		file := w.writeFile(w.unique("import")+".ndjson", encodeNDJSON(oracle.Events, rows))
+		e := w.importing(&edit{name: "--sync", kind: oracle.Events, mode: replacing}, rows, file,
+			"--sync", "--source", "host", "--from", stamp(first.At), "--to", stamp(last))
+		w.samples[oracle.Events] = slices.DeleteFunc(all, func(s oracle.Sample) bool {
+			return s.Host == first.Host && s.At.Equal(first.At)
+		})
+		if err := w.perform(archived, e); err != nil {
+			return err
+		}
+		return w.audit(oracle.Events)
+	}
+	return errSkip
 }
 
 // importMoved gives a stored event another host, whose series exists, so that no limit rejects it.

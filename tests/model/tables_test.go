@@ -65,6 +65,7 @@ var operations = []row{
 	{name: "import-rounded", weight: 0.5, do: (*world).importRounded},
 	{name: "import-revised", weight: 0.5, do: (*world).importRevised},
 	{name: "import-retagged", weight: 0.5, do: (*world).importRetagged},
+	{name: "import-synced", weight: 0.5, do: (*world).importSynced},
 	{name: "import-moved", weight: 0.5, do: (*world).importMoved},
 	{name: "import-history", weight: 1, do: (*world).importHistory},
 	{name: "undelete", weight: 2, do: (*world).undelete},

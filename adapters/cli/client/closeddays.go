@@ -32,14 +32,17 @@ func (c *Client) ArchiveDays(ctx context.Context) (ArchiveDays, error) {
 	return FetchJSON[ArchiveDays](ctx, c, Request{Path: "/cluster/archive"})
 }
 
-// ClosedBefore returns the end of the closed days, or nil if there are none or the server does not tell.
-func (c *Client) ClosedBefore(ctx context.Context) *metric.Timestamp {
+// ClosedBefore returns the end of the closed days, or nil if there are none.
+func (c *Client) ClosedBefore(ctx context.Context) (*metric.Timestamp, error) {
 	var day archive.Day
 	status, err := c.ArchiveDays(ctx)
-	if err != nil || day.UnmarshalText([]byte(status.ClosedBefore)) != nil {
-		return nil
+	if err != nil || status.ClosedBefore == "" {
+		return nil, err
 	}
-	return new(day.Start())
+	if err := day.UnmarshalText([]byte(status.ClosedBefore)); err != nil {
+		return nil, err
+	}
+	return new(day.Start()), nil
 }
 
 // Learn reports whether an error names further closed days. The request is then worth repeating without them.

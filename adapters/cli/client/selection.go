@@ -12,11 +12,13 @@ import (
 )
 
 // WithLiteralTags returns a query that selects the same series, and is never rejected for a value such as 5xx or a,b.
+// An empty value selects the series without the tag.
 func WithLiteralTags(query url.Values) url.Values {
 	literal := maps.Clone(query)
 	for name, values := range query {
 		key, isTag := strings.CutPrefix(name, "tag.")
-		if !isTag || !slices.ContainsFunc(values, wildcard.ResemblesPattern) {
+		needsPattern := slices.Contains(values, "") || slices.ContainsFunc(values, wildcard.ResemblesPattern)
+		if !isTag || !needsPattern {
 			continue
 		}
 		patterns := make([]string, len(values))

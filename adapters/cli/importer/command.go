@@ -17,6 +17,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -33,8 +34,9 @@ type importOptions struct {
 	timeZone, precision        string
 	decimalComma, decimalPoint bool
 	dryRun, replace, again     bool
-	move, once, add            bool
+	move, once, add, sync      bool
 	tags, changingTags         []string // file.Tags has both
+	sources                    []string
 	normalizeBounds            bool
 	typesFrom, typesToken      string
 	normalizer                 *relabel.Normalizer
@@ -81,6 +83,12 @@ func Command(
 			"and {database} the database in an export of InfluxDB")
 	flags.StringArrayVar(&o.changingTags, "changing-tag", nil,
 		"like --tag, for a `column` that can change, such as a status: it does not make events with one ID distinct")
+	flags.StringArrayVar(&o.sources, "source", nil,
+		"tag `column` that names the source of a row and never changes, such as account;\n"+
+			"stored samples with other values of it are neither compared nor deleted")
+	flags.BoolVar(&o.sync, "sync", false,
+		"the input is complete for its period: delete the stored samples of its source that it lacks; "+
+			"needs an admin token")
 	flags.StringVar(&o.file.ID, "id", "", "`column` of a table with event IDs; default: "+metric.EventIDColumn)
 	flags.BoolVar(&o.normalizeBounds, "normalize-bounds", false,
 		`store le="1" and quantile="1" as "1.0", as scrapes do; for the history of Prometheus 2`)
@@ -109,12 +117,13 @@ func Command(
 		"remove the stored events that the input has with the same value, but other tags or another time; "+
 			"needs an admin token")
 	flags.StringVar(&o.from, "from", "",
-		"start `time` for a data directory, such as -90d; default: the oldest sample")
-	flags.StringVar(&o.to, "to", "", "end `time` for a data directory; default: the newest sample")
+		"start `time` of the period, such as -90d; earlier rows are skipped; default: the first row")
+	flags.StringVar(&o.to, "to", "",
+		"end `time` of the period, such as now; later rows are skipped; default: the last row")
 	flags.BoolVar(&o.once, "once", false,
 		"count rows once that several files have, or that a pipe repeats; with --replace, the last file wins")
 	flags.BoolVar(&o.add, "add", false,
-		"add the missing rows also beside other values, files, times or zones; stored rows still count once")
+		"add the new rows, even beside stored samples or files that differ; stored rows still count once")
 	flags.BoolVar(&o.again, "again", false, "store everything, including samples that were imported before")
 	cli.CompleteFlag(cmd, "encoding", cli.CompleteValues("windows-1250", "windows-1251", "windows-1252", "utf-16le"))
 	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON,
@@ -145,10 +154,8 @@ func (o *importOptions) hasPlaceholder(name string) bool {
 // completeFileOptions derives the options for parsing files from the flags.
 func (o *importOptions) completeFileOptions(s *session) (err error) {
 	switch {
-	case o.from != "":
-		return fault.Field("--from", "is given for a file", "a Prometheus data directory")
-	case o.to != "":
-		return fault.Field("--to", "is given for a file", "a Prometheus data directory")
+	case o.sync && (o.again || o.move):
+		return fault.Field("--sync", "is given with --again or --move", "one of them")
 	case o.move && o.again:
 		return fault.Field("--move", "is given with --again", "one of them")
 	case o.again && (o.once || o.add):
@@ -175,21 +182,23 @@ func (o *importOptions) completeFileOptions(s *session) (err error) {
 	return err
 }
 
-// period returns the times of --from and --to, which are all time by default.
-func (o *importOptions) period(ctx context.Context, s *session, zone *time.Location) (_ metric.Interval, err error) {
-	from, to := metric.TimestampMin, metric.TimestampMax
-	if o.from != "" {
-		if from, err = s.ParseTime(ctx, "from", o.from, zone); err != nil {
-			return metric.NoTime, err
+// period returns the times of --from and --to.
+func (o *importOptions) period(ctx context.Context, s *session, zone *time.Location) (p revision.Period, _ error) {
+	for _, end := range []struct {
+		flag, value string
+		at          **metric.Timestamp
+	}{{"from", o.from, &p.From}, {"to", o.to, &p.To}} {
+		if end.value == "" {
+			continue
 		}
-	}
-	if o.to != "" {
-		if to, err = s.ParseTime(ctx, "to", o.to, zone); err != nil {
-			return metric.NoTime, err
+		at, err := s.ParseTime(ctx, end.flag, end.value, zone)
+		if err != nil {
+			return p, err
 		}
+		*end.at = &at
 	}
-	if from > to {
-		return metric.NoTime, fault.Field("--from", "is after --to", "an earlier time")
+	if p.From != nil && p.To != nil && *p.From > *p.To {
+		return p, fault.Field("--from", "is after --to", "an earlier time")
 	}
-	return metric.Between(from, to), nil
+	return p, nil
 }

@@ -31,12 +31,13 @@ func (r *importReport) details(s *session, o *importOptions) string {
 	addSkipped(r.notes.Strings, "text field")
 	repeated := r.found.RepeatedInFile.Count + r.found.RepeatedAcrossFiles.Count
 	lines.add(repeated, "repeated within the input, and counted as stored already: "+show.Plural(repeated, "event"))
-	moved := "moved "
+	moved, deleted := "moved ", "deleted "
 	if o.dryRun {
-		moved = "would move "
+		moved, deleted = "would move ", "would delete "
 	}
 	lines.add(r.found.Moved.Count, moved+show.Plural(r.found.Moved.Count, "event")+" that the server had"+
 		differences(r.found.Moved))
+	lines.add(r.missing, deleted+show.Plural(r.missing, "stored sample")+" that the input lacks")
 	var text strings.Builder
 	for _, line := range lines {
 		text.WriteString("\n" + show.Plain(line))

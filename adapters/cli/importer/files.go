@@ -2,6 +2,8 @@ package importer
 
 import (
 	"context"
+	"crypto/rand"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +39,9 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 			files = append(files, path)
 		}
 	}
+	if o.sync && len(directories) > 0 {
+		return errNoSync("a data directory")
+	}
 	if len(files) > 0 {
 		if err := o.importFiles(ctx, s, files); err != nil || len(directories) == 0 {
 			return err
@@ -45,8 +50,12 @@ func (o *importOptions) run(ctx context.Context, s *session) error {
 	s.noteIgnored("a data directory", o.file.Tags,
 		"format", "metric", "time", "value", "id", "time-zone", "time-format", "decimal-comma", "decimal-point",
 		"precision", "again", "move", "repeated-hour", "no-comments", "skip-text", "header", "encoding", "once", "add",
-		"duration")
+		"duration", "source")
 	return s.importHistory(ctx, directories, o)
+}
+
+func errNoSync(input string) error {
+	return fault.Field("--sync", "is given for "+input, "rows without IDs, of a table, JSON or Prometheus' text format")
 }
 
 // importFiles imports files as one input.
@@ -54,19 +63,31 @@ func (o *importOptions) importFiles(ctx context.Context, s *session, paths []str
 	if err := o.completeFileOptions(s); err != nil {
 		return err
 	}
-	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: client.ClosedDays{Before: s.ClosedBefore(ctx)}}
-	target := &importTarget{session: s, report: report, dryRun: o.dryRun}
+	period, err := o.period(ctx, s, o.file.Zone)
+	if err != nil {
+		return err
+	}
+	closedBefore, err := s.ClosedBefore(ctx)
+	if err != nil && o.sync { // A deletion would succeed in closed days, where no row can take its place.
+		return fmt.Errorf("nothing was stored, because --sync cannot tell which days are closed: %w", err)
+	}
+	report := &importReport{Survey: survey.New(s.cutoffs(ctx)), closed: client.ClosedDays{Before: closedBefore}}
+	target := &importTarget{session: s, options: o, report: report, run: rand.Text()}
 	var spool tempFile
 	defer spool.close()
 	rows := &fileRows{
-		session: s, options: o, paths: paths, report: report,
+		session: s, options: o, paths: paths, report: report, period: period,
 		databases: map[string]uint32{}, storedTags: map[string]storedTags{}, copies: pipeCopies{},
 	}
-	defer rows.copies.close()
+	defer rows.closePipes()
 	uploader := o.newUploader(target, &spool)
 	reply, err := uploader.Upload(ctx, rows)
 	if target.progress != nil {
 		target.progress.End()
+	}
+	if err != nil && target.hasDeleted {
+		s.notef("some samples may be deleted, and their rows not stored yet; repeat the command to complete it")
+		return err
 	}
 	if err != nil && report.Stored() > 0 && !o.dryRun {
 		s.notef("%s had been stored; to resume, import the same rows without --again, and a pipe with --once",
@@ -166,7 +187,7 @@ func (s *session) noteIgnoredFor(in *input, o *importOptions) {
 	case samplefile.FormatPrometheus:
 		flags = append(flags, "metric", "time-zone", "precision")
 	case samplefile.FormatNative:
-		flags = append(flags, "format", "metric", "time-zone", "precision", "encoding", "once", "add")
+		flags = append(flags, "format", "metric", "time-zone", "precision", "encoding", "once", "add", "source")
 	case samplefile.FormatParquet:
 		flags = append(flags, "format", "precision", "encoding")
 	default:

@@ -29,11 +29,11 @@ func (s *session) importHistory(ctx context.Context, paths []string, o *importOp
 			return err
 		}
 		d := history.Directory{Path: path, Cutoffs: s.cutoffs(ctx), FromMillis: math.MinInt64, ToMillis: math.MaxInt64}
-		if o.from != "" {
-			d.FromMillis = period.First().Time().UnixMilli()
+		if period.From != nil {
+			d.FromMillis = period.From.Time().UnixMilli()
 		}
-		if o.to != "" {
-			d.ToMillis = period.Last().Time().UnixMilli()
+		if period.To != nil {
+			d.ToMillis = period.To.Time().UnixMilli()
 		}
 		result, err := importer.Import(ctx, d)
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
-	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -29,93 +29,88 @@ func (f *fileRows) storedTagsOf(ctx context.Context, name string) storedTags {
 	return stored
 }
 
-// noteTags records which tags of a file the user has named to tell events apart, and which are columns.
+// noteTags records which tags of a file the user has named, and which are columns.
 func (f *fileRows) noteTags(in *input) error {
 	for _, tag := range f.options.changingTags {
 		if slices.Contains(in.ConstantTags, tag) && strings.Contains(tag, "=") {
 			return fault.Field("--changing-tag", "is "+tag, "a column; --tag adds a constant tag")
 		}
 	}
-	f.namedTags = append(f.namedTags, sortedKeys(in.relabeler.Constants())...)
+	keys, constants := &f.sources, sortedKeys(in.relabeler.Constants())
+	keys.Constant = union(keys.Constant, constants)
 	given := slices.DeleteFunc(slices.Clone(f.options.tags), func(tag string) bool {
 		return slices.Contains(in.ConstantTags, tag)
 	})
 	if !in.IsTable() {
-		f.namedTags = append(f.namedTags, given...)
+		keys.Named = union(keys.Named, given)
+		keys.Declared = union(keys.Declared, f.options.sources)
+		keys.Changing = f.options.changingTags
 		return nil
 	}
 	roles := in.Roles()
 	f.rolesDiffer = f.rolesDiffer || (f.roles.IsTable() && !haveSameColumns(f.roles, roles))
 	f.roles = roles
-	f.columnTags = append(f.columnTags, roles.Tags...)
+	f.columnTags = union(f.columnTags, roles.Tags)
 	if f.roles.HasColumnTag {
-		f.namedTags = append(f.namedTags, samplefile.ColumnTag)
-		f.columnTags = append(f.columnTags, samplefile.ColumnTag)
+		keys.Named = union(keys.Named, []string{samplefile.ColumnTag})
 	}
+	steady := samplefile.ColumnsExcept(roles.Tags, f.options.changingTags)
+	keys.Changing = union(keys.Changing, samplefile.ColumnsExcept(roles.Tags, steady))
 	if len(given) > 0 {
-		f.namedTags = append(f.namedTags, samplefile.ColumnsExcept(roles.Tags, f.options.changingTags)...)
+		keys.Named = union(keys.Named, steady)
+	}
+	tags := union(roles.Tags, constants)
+	for _, name := range f.options.sources {
+		others := samplefile.ColumnsExcept(tags, []string{name}) // It accepts the spellings that --tag does.
+		if i := slices.IndexFunc(tags, func(tag string) bool { return !slices.Contains(others, tag) }); i >= 0 {
+			name = tags[i]
+		}
+		keys.Declared = union(keys.Declared, []string{name})
 	}
 	return nil
+}
+
+// checkSources rejects a --source that is a tag neither of the input nor of its metrics. It would spare nothing.
+func (f *fileRows) checkSources(ctx context.Context) error {
+	for _, key := range f.sources.Declared {
+		if f.report.Samples == 0 || f.report.Tags[key] || slices.Contains(f.columnTags, key) ||
+			key == revision.SourceTag {
+			continue
+		}
+		isStored := func(name string) bool { return slices.Contains(f.storedTagsOf(ctx, name).keys, key) }
+		if !slices.ContainsFunc(sortedKeys(f.report.Metrics), isStored) {
+			return fault.Field("--source", "is "+key, "a tag of the input or of its metric; --tag makes a column one")
+		}
+	}
+	return nil
+}
+
+// union returns the distinct names of both lists, ascending.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// Identity implements inbound.ImportInput.
+func (f *fileRows) Identity() inbound.ImportIdentity {
+	o := f.options
+	return inbound.ImportIdentity{
+		NamedTags:    union(f.sources.Named, union(f.sources.Constant, f.sources.Declared)),
+		Sources:      f.sources,
+		ColumnTags:   f.columnTags,
+		Period:       f.period,
+		ClosedBefore: f.report.closed.Before,
+		Zone:         f.report.notes.Location,
+		Moves:        o.move,
+		IsNew:        o.again,
+		CountsOnce:   o.once,
+		Adds:         o.add,
+		Syncs:        o.sync,
+	}
 }
 
 func haveSameColumns(a, b guess.Roles) bool {
 	sorted := func(names []string) []string { return slices.Sorted(slices.Values(names)) }
 	return slices.Equal(sorted(a.Tags), sorted(b.Tags)) && slices.Equal(sorted(a.Values), sorted(b.Values))
-}
-
-// Identity implements inbound.ImportInput.
-func (f *fileRows) Identity(ctx context.Context) inbound.ImportIdentity {
-	identity := inbound.ImportIdentity{
-		NamedTags:    slices.Compact(slices.Sorted(slices.Values(f.namedTags))),
-		NewTags:      map[metric.Metric][]string{},
-		DroppedTags:  map[metric.Metric][]string{},
-		ChangingTags: map[metric.Metric][]string{},
-		Columns:      f.roles.All,
-		Moves:        f.options.move,
-		IsNew:        f.options.again,
-		CountsOnce:   f.options.once,
-		Adds:         f.options.add,
-		Zone:         f.report.notes.Location,
-	}
-	for text, keys := range f.report.Metrics {
-		name, err := metric.New(text)
-		if err != nil || !f.roles.IsTable() || f.options.again {
-			continue
-		}
-		for _, key := range f.storedTagsOf(ctx, text).keys {
-			if !keys[key] && !slices.Contains(f.columnTags, key) {
-				identity.DroppedTags[name] = append(identity.DroppedTags[name], key)
-			}
-			if f.roles.ID == "" && f.mayChange(key) {
-				identity.ChangingTags[name] = append(identity.ChangingTags[name], key)
-			}
-		}
-		for _, key := range sortedKeys(keys) {
-			if slices.Contains(f.columnTags, key) && f.isLacking(ctx, text, key) {
-				identity.NewTags[name] = append(identity.NewTags[name], key)
-			}
-		}
-	}
-	return identity
-}
-
-// mayChange reports whether a key is a tag column that a later export may change: a status, or one that the user names.
-func (f *fileRows) mayChange(key string) bool {
-	isNamed := len(samplefile.ColumnsExcept([]string{key}, f.options.changingTags)) == 0
-	return slices.Contains(f.columnTags, key) && (isNamed || strings.Contains(strings.ToLower(key), "status"))
-}
-
-// isLacking reports whether a metric has series without a tag since the start of the input, or may have.
-func (f *fileRows) isLacking(ctx context.Context, name, key string) bool {
-	stored := f.storedTagsOf(ctx, name)
-	if !stored.exists || !slices.Contains(stored.keys, key) {
-		return stored.exists
-	}
-	ctx, cancel := context.WithTimeout(ctx, client.PreviewWait)
-	defer cancel()
-	query := url.Values{"metric": {name}, "match." + key: {""}, "limit": {"1"}}
-	found, err := f.session.listFrom(ctx, query, f.report.First.String())
-	return err != nil || len(found.Series) > 0
 }
 
 // tagsOf returns a metric's tag keys, if the metric exists. If the archive fails or is slow, the shards' days count.
@@ -144,8 +139,9 @@ func (s *session) tagsFrom(ctx context.Context, name, from string) (keys []strin
 
 // listing is the response to GET /series.
 type listing struct {
-	TagKeys []string `json:"tag_keys"`
-	Series  []struct{}
+	TagKeys   []string `json:"tag_keys"`
+	Series    []struct{}
+	Truncated bool
 }
 
 // listFrom adds a start, unless it is empty, to a listing.

@@ -2,7 +2,6 @@ package importer
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"math"
 	"os"
@@ -22,19 +21,11 @@ type input struct {
 	appends  bool             // it is a pipe whose rows are appended
 	modified metric.Timestamp // default timestamp
 	saved    *tempFile        // the content of a pipe, or nil
+	received *recording       // the same for a stream, or nil
 	progress *cli.Progress
 	counted  bool // whether the current pass counts toward progress
 
 	relabeler *relabel.Relabeler
-}
-
-// pipeCopies has the content of pipes, by path, so that advice can read them again.
-type pipeCopies map[string]*tempFile
-
-func (c pipeCopies) close() {
-	for _, saved := range c {
-		saved.close()
-	}
 }
 
 // openInput opens the file that the options name. A pipe is first saved in copies if it has a table or Parquet, or if
@@ -51,6 +42,7 @@ func openInput(s *session, o samplefile.Options, copies pipeCopies, likeFile boo
 		}
 	}
 	save := func(content io.Reader) (func() (io.ReadCloser, error), error) {
+		in.received.discard()
 		in.saved, in.stream = &tempFile{}, false
 		copies[in.path] = in.saved
 		_, err := io.Copy(in.saved, content)
@@ -64,7 +56,8 @@ func openInput(s *session, o samplefile.Options, copies pipeCopies, likeFile boo
 		return in, in.openFile(s, o)
 	}
 	in.stream, in.appends, in.progress = true, true, cli.NewProgress(s.stderr, -1)
-	in.File, err = samplefile.Stream(buffered, o, save)
+	in.received = &recording{path: in.path}
+	in.File, err = samplefile.Stream(io.TeeReader(buffered, in.received), o, save)
 	return in, err
 }
 
@@ -133,37 +126,3 @@ func (in *input) open() (io.ReadCloser, error) {
 		io.Closer
 	}{in.progress.Reader(file), file}, nil
 }
-
-// tempFile is created by the first write. It has no name, so it goes with the process, however that ends.
-type tempFile struct{ file *os.File }
-
-// Write implements io.Writer.
-func (t *tempFile) Write(data []byte) (n int, err error) {
-	if t.file == nil {
-		err = t.createUnnamed()
-	}
-	if err == nil {
-		n, err = t.file.Write(data)
-	}
-	if err != nil {
-		return n, fmt.Errorf("write a temporary file, whose directory TMPDIR selects: %w", err)
-	}
-	return n, nil
-}
-
-func (t *tempFile) createUnnamed() (err error) {
-	if t.file, err = os.CreateTemp("", "raftmetrics-import-"); err != nil {
-		return err
-	}
-	return os.Remove(t.file.Name())
-}
-
-// ReadAt implements io.ReaderAt.
-func (t *tempFile) ReadAt(data []byte, offset int64) (int, error) {
-	if t.file == nil {
-		return 0, io.EOF
-	}
-	return t.file.ReadAt(data, offset)
-}
-
-func (t *tempFile) close() { _ = t.file.Close() } // It may not exist, and nothing is lost.

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,8 @@ import (
 type remedyPrinter struct {
 	*session
 
-	roles guess.Roles // of the last table
+	roles guess.Roles       // of the last table
+	kept  map[string]string // the files with the content of pipes
 }
 
 // text returns the meaning of each remedy, and its command if it has one. Each line begins with a newline.
@@ -99,6 +101,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 				return (namesColumns && p.roles.NamesColumn(tag)) || slices.Contains(change.Values, tag)
 			})
 		}
+		if change.Name == "source" {
+			kept = slices.Clone(values["source"])
+		}
 		values[change.Name] = append(kept, change.Values...)
 	}
 	values["tag"] = slices.DeleteFunc(values["tag"], func(tag string) bool {
@@ -109,6 +114,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 		paths = []string{r.File}
 	}
 	for _, path := range paths {
+		if path != "-" {
+			path = cmp.Or(p.kept[path], path)
+		}
 		words = append(words, show.QuoteIfNeeded(path))
 	}
 	for _, name := range sortedKeys(values) {
@@ -121,6 +129,9 @@ func (p remedyPrinter) importCommand(r guess.Remedy) string {
 				words = append(words, "--"+name, show.QuoteIfNeeded(value))
 			}
 		}
+	}
+	if saved := p.kept["-"]; saved != "" && slices.Contains(paths, "-") {
+		words = append(words, "<", show.QuoteIfNeeded(saved))
 	}
 	return strings.Join(words, " ")
 }

@@ -25,6 +25,8 @@ type importReport struct {
 	closed      client.ClosedDays
 	found       inbound.UploadReply
 	expired     samplefile.Skipped
+	outside     int // rows that are not in the stated period
+	missing     int // stored samples that --sync has deleted or replaced
 	annotations int // conflicts of exemplars and metadata
 }
 
@@ -70,7 +72,7 @@ func (r *importReport) print(s *session, o *importOptions) error {
 		s.warn("the server has got other samples at the series and time of " + show.Plural(r.Differing, "new row") +
 			" meanwhile, and both count; --replace corrects samples")
 	}
-	if o.replace && !o.move && r.Added > 0 {
+	if o.replace && !o.move && !o.sync && r.Added > 0 {
 		s.notef("no stored sample has the series, time and ID of %s; such rows are added", show.Plural(r.Added, "row"))
 	}
 	return s.printSummary(r.summary()+r.details(s, o), o.dryRun, r.err())
@@ -123,7 +125,10 @@ func (r *importReport) counts(metrics string) clauses {
 	rejected := r.Rejected + r.closed.Skipped
 	parts.add(r.Present, strconv.Itoa(r.Present)+" were stored already")
 	parts.add(r.Unknown, strconv.Itoa(r.Unknown)+" may have been stored already")
-	parts.add(r.Overwritten, fmt.Sprintf("replacing %s with %d", show.Plural(r.Overwritten, "stored sample"), r.Replaced))
+	parts.add(
+		r.Overwritten,
+		fmt.Sprintf("replacing %s with %d", show.Plural(r.Overwritten, "stored sample"), r.Replaced),
+	)
 	parts.add(r.Conflicts, strconv.Itoa(r.Conflicts)+" in conflict")
 	parts.add(rejected, strconv.Itoa(rejected)+" rejected")
 	if r.First <= r.Last {
@@ -145,6 +150,7 @@ func (r *importReport) summary() string {
 	left.add(notes.TextLines.Count, show.Plural(notes.TextLines.Count, "line")+" of text")
 	left.add(notes.OtherTables.Count, show.Plural(notes.OtherTables.Count, "row")+" of later tables")
 	left.add(r.Expired, show.Plural(r.Expired, "sample")+" outside the retention")
+	left.add(r.outside, show.Plural(r.outside, "sample")+" outside the period")
 	left.add(r.found.Superseded, show.Plural(r.found.Superseded, "sample")+" that later lines replace")
 	left.add(r.found.Common, show.Plural(r.found.Common, "sample")+" that another file has or replaces")
 	left.add(notes.Strings.Count, show.Plural(notes.Strings.Count, "text field"))

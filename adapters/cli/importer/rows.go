@@ -18,6 +18,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 )
 
 // shownMax is how many samples of a file --dry-run shows.
@@ -32,19 +33,21 @@ type fileRows struct {
 	options *importOptions
 	paths   []string
 	report  *importReport
+	period  revision.Period
 
 	storedTags  map[string]storedTags // by metric
-	namedTags   []string              // see inbound.ImportIdentity
+	sources     revision.Keys
 	columnTags  []string
 	roles       guess.Roles      // of the last table
 	rolesDiffer bool             // between the tables
 	extensions  guess.Extensions // of the last table
 
-	copies    pipeCopies
-	streamed  []*input          // native exports
-	databases map[string]uint32 // of line protocol, numbered from 0
-	records   uint32            // of native exports
-	file      uint32            // index in paths of the one being read
+	copies     pipeCopies
+	recordings []*recording
+	streamed   []*input          // native exports
+	databases  map[string]uint32 // of line protocol, numbered from 0
+	records    uint32            // of native exports
+	file       uint32            // index in paths of the one being read
 }
 
 func (o *importOptions) modeOf(in *input) merge.Mode {
@@ -78,7 +81,7 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 		f.session.warn("equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
 			" become one; --tag 'db={database}' keeps them apart")
 	}
-	return nil
+	return f.checkSources(ctx)
 }
 
 func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
@@ -91,7 +94,7 @@ func (f *fileRows) open(ctx context.Context, path string) (*input, error) {
 	}
 	o := f.options
 	hasFiles := slices.ContainsFunc(f.paths, func(path string) bool { return !isPipe(path) })
-	return openInput(f.session, options, f.copies, o.replace || o.move || o.once || o.add || hasFiles)
+	return openInput(f.session, options, f.copies, o.replace || o.move || o.once || o.add || o.sync || hasFiles)
 }
 
 func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.InputRow) error) (err error) {
@@ -106,9 +109,17 @@ func (f *fileRows) readFile(ctx context.Context, in *input, visit func(merge.Inp
 		return err
 	}
 	f.extensions = in.Extensions()
+	if in.Format == samplefile.FormatNative || in.Format == samplefile.FormatInflux || o.again {
+		in.received.discard() // No comparison stops these.
+	}
+	if in.received != nil {
+		f.recordings = append(f.recordings, in.received)
+	}
 	switch mode := o.modeOf(in); {
-	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds):
-		return fault.New(fault.Invalid, "invalid_file", "a native export takes no --replace, --again or "+
+	case o.sync && (mode == merge.Restore || in.Format == samplefile.FormatInflux):
+		return errNoSync("this " + in.Format + " input")
+	case mode == merge.Restore && (o.replace || o.again || o.normalizeBounds || f.period != revision.Period{}):
+		return fault.New(fault.Invalid, "invalid_file", "a native export takes no --replace, --again, --from, --to or "+
 			"--normalize-bounds; to replace samples, delete them with rm first")
 	case mode == merge.Restore && !in.stream:
 		f.streamed = append(f.streamed, in)
@@ -190,15 +201,23 @@ func (f *fileRows) eachSample(ctx context.Context, in *input, visit func(merge.I
 		if err != nil {
 			return err
 		}
+		if f.options.sync && !r.ID.IsZero() {
+			return errNoSync("rows with IDs, which --replace and --move correct")
+		}
+		if r.At != merge.Untimed && !f.period.Contains(r.At) {
+			f.report.outside++
+			continue
+		}
 		// A collector's pipe is stored as it arrives, in parts that divide no microsecond. Rows that must be compared
 		// with stored samples wait for the end.
 		isEndless = isEndless && (r.IsPoint || !one.Timed() || f.options.again)
 		if isEndless && len(f.databases) == 0 && count >= partEnd && (r.At != last || !one.Timed()) {
 			r.BeginsPart, partEnd = true, count+pipePartRows
+			in.received.discard()
 			in.modified = metric.Timestamp(time.Now().UnixMicro())
 		}
 		last = r.At
-		if count < shownMax {
+		if len(shown.Rows) < shownMax {
 			showRow(shown, one.Line, r)
 		}
 		f.report.AddRow(r)

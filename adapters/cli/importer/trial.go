@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/adapters/cli"
+	"github.com/raftmetrics/raftmetrics/adapters/cli/relabel"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
@@ -26,6 +26,8 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 		IsRereadable: !slices.ContainsFunc(f.paths, isPipe),
 		IsDryRun:     o.dryRun,
 		IsNew:        o.again,
+		Syncs:        o.sync,
+		Constants:    f.sources.Constant,
 		NamesIDs:     o.file.ID != "",
 		NamedTags:    o.tags,
 		Roles:        f.roles,
@@ -40,7 +42,7 @@ func (f *fileRows) Summary() inbound.ImportSummary {
 }
 
 // Try implements inbound.ImportInput.
-func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
+func (f *fileRows) Try(ctx context.Context, c guess.Choice, visit func(merge.InputRow)) error {
 	options, err := f.options.file.Apply(c, func(name string) (*time.Location, error) {
 		return cli.ParseZone("--time-zone", name)
 	})
@@ -57,11 +59,7 @@ func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 		}
 		in, err := openInput(f.session, options, f.copies, false)
 		if err == nil && in.IsTable() {
-			err = in.Restart()
-			for err == nil {
-				_, err = in.Next()
-				err = cmp.Or(err, ctx.Err())
-			}
+			err = f.tryTable(ctx, in, visit)
 		}
 		if in != nil && in.File != nil {
 			_ = in.Close() // only read
@@ -71,4 +69,31 @@ func (f *fileRows) Try(ctx context.Context, c guess.Choice) error {
 		}
 	}
 	return nil
+}
+
+// tryTable returns io.EOF after the last row.
+func (f *fileRows) tryTable(ctx context.Context, in *input, visit func(merge.InputRow)) (err error) {
+	if visit != nil {
+		if in.relabeler, err = relabel.New(in.path, in.ConstantTags, f.options.normalizer); err != nil {
+			return err
+		}
+	}
+	if err := in.Restart(); err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		one, err := in.Next()
+		if err != nil {
+			return err
+		}
+		if visit == nil {
+			continue
+		}
+		r, err := f.rowOf(in, one)
+		if err != nil {
+			return err
+		}
+		visit(r)
+	}
+	return ctx.Err()
 }

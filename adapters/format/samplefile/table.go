@@ -385,6 +385,9 @@ func (t *table) Next() (Sample, error) {
 func (t *table) read(cells []string) error {
 	line, text := t.rows.first, t.timeOf(cells)
 	isUntimed := !strings.ContainsAny(text, "0123456789")
+	if isUntimed && slices.Contains(t.options.decided, guess.SkipsUntimed) {
+		return nil
+	}
 	if isUntimed {
 		if err := t.checkUntimed(cells, line); err != nil {
 			return err

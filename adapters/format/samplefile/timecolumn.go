@@ -86,7 +86,8 @@ func (c *columns) findGaplessTimes(stats []columnStats) {
 func (c *columns) otherTimesOf(cells []string) (choices []guess.Choice) {
 	for _, i := range c.gaplessTimes {
 		if isTime(joinCells(cells, []int{i})) && len(choices) < choicesMax {
-			choices = append(choices, guess.NewChoice("if "+quote(c.names[i])+" is the time", "time", c.names[i]))
+			choice := guess.NewChoice("if "+quote(c.names[i])+" is the time", "time", c.names[i])
+			choices = append(choices, choice.Deciding(guess.OtherTime))
 		}
 	}
 	return choices

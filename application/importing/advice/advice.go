@@ -46,7 +46,13 @@ func (s *situation) remediesOf(ctx context.Context, stop error) []guess.Remedy {
 		return nil
 	}
 	if d, is := errors.AsType[*guess.DoubtError](stop); is {
-		return guess.Remedies(s.togetherOrApart(s.settle(ctx, d.Choices...))...)
+		remedies := guess.Remedies(s.togetherOrApart(s.settle(ctx, d.Choices...))...)
+		for i, r := range remedies {
+			if slices.Contains(r.Decides, guess.OtherTime) {
+				remedies[i] = s.redating(ctx, r.Choice)
+			}
+		}
+		return remedies
 	}
 	d, is := errors.AsType[*inbound.DoublingError](stop)
 	switch {
@@ -54,12 +60,8 @@ func (s *situation) remediesOf(ctx context.Context, stop error) []guess.Remedy {
 		return nil
 	case d.Doubling == inbound.TwoValues:
 		return s.twoValues(ctx)
-	case d.Doubling == inbound.OtherTags:
-		return s.otherTags(ctx, d)
-	case (d.Doubling == inbound.Overlap || d.Doubling == inbound.ChangedTags) && d.Matches.LacksID():
-		return []guess.Remedy{hint(nameIDs), {Choice: switching("only if they are other events", "add")}}
-	case d.Doubling == inbound.ChangedTags:
-		return s.changedTags(ctx, d)
+	case d.Doubling == inbound.Revision:
+		return s.revised(ctx, d.Diff)
 	case d.Doubling == inbound.Overlap:
 		return s.overlaps(d.Overlaps)
 	case d.Doubling == inbound.OtherZone:

@@ -67,26 +67,29 @@ func TestStops(t *testing.T) {
 		remedies, _ := (&server{samples: stored.rows()}).imports(t.Context(), input)
 		expect(t, remedies, want...)
 	}
-	const source, again = "--tag source=south", "--again"
+	const named, further, again = "--tag=source=NAME", "further ones", "--again"
 
-	// Other tags.
+	// Rows without IDs.
 	plain := parse("kind", "1,5,a 2,6,a")
 	owned := parse("kind owner", "1,5,a,red 2,6,a,blue")
-	f(plain, owned, "stored series: --tag=kind --value=cost",
-		"add the tags owner: delete 2 of [{kind a}] in days 1-2; --tag=kind,owner --value=cost", source, again)
-	f(owned, plain, "reads them: delete 2 of [{kind a}] in days 1-2; --tag=kind --value=cost", source, again)
-	f(parse("kind", "1,5,a 2,6,a", "tag shop=north"), plain,
-		"--tag=kind,shop=north", "delete the first import with rm", source, again)
-	revised := parse("kind owner", "1,5,a,red 2,6,a,blue 3,8,a,red")
-	f(parse("kind", "1,5,a 2,6,a 3,7,a"), revised,
-		"corrects 1 sample, to keep the stored series: --tag=kind --value=cost --replace=true",
-		"corrects 1 sample, to add the tags owner: delete 3 of [{kind a}] in days 1-3;", source, again)
-	f(parse("kind", "1,5,a 2,6,a 3,7,a 3,9,a"), revised, "corrects none", "select 4 samples", source, again)
-	f(parse("kind", "1,5,a 2,6,a 3,7,b"), revised, "rows, to keep", "range has 3 samples", source, again)
-	orders := parse("order", "1,5,x 2,6,y")
+	f(plain, owned, "deletes the 2 samples that it lacks): --sync=true", named+" --source=source", further, again)
+	f(owned, plain, "--source=owner", "another form: delete 2 of [{kind a}] in days 1-2; --tag=kind --value=cost",
+		named, further, again)
+	f(plain, parse("kind", "1,5,a 2,7,a"), "--sync=true", "--replace=true", named, further, again)
+	f(
+		plain,
+		parse("kind", "1,7,b 2,8,b"),
+		"--source=kind",
+		"state that with --sync, --from and --to",
+		named,
+		further,
+		again,
+	)
+	f(parse("room", "1,5,attic 2,6,attic"), parse("room", "1,5,loft 2,6,loft"),
+		"--source=room", "delete 2 of [{room attic}]", named, further, again)
 	events := parse("order", "1,5,x 2,6,y", "id order")
-	f(events, orders, "stored series: --tag= --value=cost --id=order", source, again)
-	f(events, parse("kind", "1,5,a 2,6,a"), "name their column with --id", source, again)
+	f(events, plain, "IDs with --id", named, further, again)
+	f(parse("order", "1,5,x 2,6,y"), events, "delete 2 of [] in days 1-2", named, further, again)
 
 	// IDs.
 	items := parse("order", "1,5,x 1,6,x", "id order")
@@ -94,20 +97,17 @@ func TestStops(t *testing.T) {
 	f(events, items)
 	open := parse("order status", "1,5,x,open", "id order")
 	f(open, parse("order status", "1,5,x,paid", "id order"),
-		"--move=true", "status of an event never changes: --tag=status")
+		"--move=true", "status of an event never changes: --source=status")
 	f(open, parse("order status", "1,7,x,paid", "id order"),
-		"status of an event never changes: --tag=status", "rm --id")
+		"status of an event never changes: --source=status", "rm --id")
 	f(open, parse("order status channel", "1,5,x,open,web", "id order"),
 		"stored series: --tag=status --value=cost", "--move=true", again)
 
 	const add = "items or refunds: --add=true"
 	f(table{}, parse("order status", "1,5,x,open 1,6,x,paid", "id order"),
-		"second file", "never changes: --tag=status", add)
+		"second file", "never changes: --source=status", add)
 	f(open, parse("order status", "0,1,y,open 2,5,x,open", "id order"), "--move=true", add)
 	f(open, parse("order status", "0,1,y,open 2,7,x,open", "id order"), "rm --id", add)
-
-	// Other values.
-	f(plain, parse("kind", "1,5,a 2,7,a"), "--replace=true", "--add=true")
 }
 
 func TestEventsInTwoFiles(t *testing.T) {
@@ -128,7 +128,7 @@ func TestEventsInTwoFiles(t *testing.T) {
 func TestObstaclesToADeletion(t *testing.T) {
 	f := func(s *server, change func(*inbound.ImportSummary), want ...string) {
 		t.Helper()
-		input := parse("kind", "1,5,a 2,6,b")
+		input := parse("kind", "1,5,a 2,6,b", "add true")
 		input.change = func(summary *inbound.ImportSummary) {
 			summary.Extensions.Tags = []guess.Choice{guess.NewChoice("local", "tag", "kind")}
 			change(summary)

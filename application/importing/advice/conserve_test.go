@@ -47,14 +47,14 @@ func totalOf(lines []line) (t total) {
 
 func tagFlag(values ...string) guess.Flag { return guess.Flag{Name: "tag", Values: values} }
 
-// drawServer returns a server that may have another source's rows, at any time. A tag or its services set it apart,
-// or else it has a row wherever ours may have one.
-func drawServer(t *rapid.T, columns []string) *server {
+// drawServer returns a server that may have another source's rows, at any time. A tag sets it apart. With further
+// kinds, its services may do so instead, or it has a row wherever ours may have one.
+func drawServer(t *rapid.T, columns []string, kinds ...string) *server {
 	s := &server{}
 	other := table{source: theirs, columns: columns, lines: drawBill(t, theirs)}
 	first := rapid.IntRange(0, daysMax-1).Draw(t, "their first day")
 	some := between(other.lines, first, rapid.IntRange(first, daysMax-1).Draw(t, "their last day"))
-	switch rapid.SampledFrom([]string{"none", "none", "tagged", "other services", "alike"}).Draw(t, "other source") {
+	switch rapid.SampledFrom(append(kinds, "none", "none", "tagged")).Draw(t, "other source") {
 	case "none":
 		return s
 	case "tagged":
@@ -116,7 +116,6 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 		later.lines = between(bill, first, last)
 		from, to := max(first, 5)+rapid.IntRange(0, 2).Draw(t, "revised first days"),
 			min(last, 24)-rapid.IntRange(0, 2).Draw(t, "revised last days")
-		isRevised := from > max(first, 5) || to < min(last, 24)
 		for i, l := range later.lines {
 			if l.day < from || l.day > to {
 				later.lines[i].cost += 500
@@ -136,15 +135,9 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 		}
 		want := totalOf(slices.Concat(between(earlier.lines, 0, first-1), later.lines,
 			between(earlier.lines, last+1, daysMax)))
-		remedies = slices.DeleteFunc(remedies, func(r guess.Remedy) bool {
-			return isRevised && strings.Contains(r.Meaning, "corrects none")
+		remedies = slices.DeleteFunc(remedies, func(r guess.Remedy) bool { // The others are for further rows.
+			return r.Deletion == nil && len(r.Values("sync")) == 0
 		})
-		if lacksService { // Only a deletion promises that the input takes the place of the earlier export.
-			if i := slices.IndexFunc(remedies, func(r guess.Remedy) bool { return r.Deletion != nil }); i >= 0 {
-				t.Fatalf("%+v leaves a row of the earlier export", remedies[i].Deletion)
-			}
-			want = total{want.count + 1, want.sum + 999}
-		}
 		if carryOutAll(t, s, later, remedies, want) == 0 && isAlone && !lacksService {
 			t.Fatalf("%+v has no command", remedies)
 		}
@@ -155,7 +148,7 @@ func TestLaterExportsConserveTheTotal(t *testing.T) {
 func TestAlternativesConserveTheTotal(t *testing.T) {
 	property.Check(t, func(t *rapid.T) {
 		bill, columns := drawBill(t, ours), []string{"service", "owner"}
-		s := drawServer(t, columns[:1])
+		s := drawServer(t, columns[:1], "other services", "alike")
 		isAlone := len(s.samples) == 0
 		input := table{columns: columns}.with(tagFlag("service"), guess.Flag{Name: "add", Values: []string{"true"}})
 		earlier := input

@@ -49,32 +49,13 @@ func (s *situation) planDeletion(ctx context.Context, region *merge.Region) dele
 		case count == region.Samples:
 			return deletionPlan{deletion: &guess.Deletion{Selection: selection, Samples: count}}
 		case named == len(keys):
-			return deletionPlan{obstacle: notAllInInput("their tags and time range select", count, region.Samples)}
+			return deletionPlan{
+				obstacle: fmt.Sprintf("their tags and time range select %s, of which the input has %d; "+
+					"keep the others with export, or import all files of that range with one command",
+					samples(count), region.Samples),
+			}
 		}
 	}
-}
-
-// planReplacement plans the deletion of an earlier import in the time range of the input. Only a tag that the user has
-// added marks another source: samples with other cells may be rows that the later export has dropped.
-func (s *situation) planReplacement(ctx context.Context, earlier merge.Region) deletionPlan {
-	earlier.From, earlier.To = s.Rows.From, s.Rows.To
-	plan := s.planDeletion(ctx, &earlier)
-	if plan.deletion == nil {
-		return plan
-	}
-	constants := slices.DeleteFunc(s.Rows.Keys(), func(key string) bool { return slices.Contains(s.Roles.All, key) })
-	switch count, err := s.target.Count(ctx, selectionOf(&s.Rows, constants)); {
-	case err != nil:
-		return deletionPlan{obstacle: "they cannot be counted: " + err.Error()}
-	case count != earlier.Samples:
-		return deletionPlan{obstacle: notAllInInput("their time range has", count, earlier.Samples)}
-	}
-	return plan
-}
-
-func notAllInInput(selection string, stored, inInput int) string {
-	return fmt.Sprintf("%s %s, of which the input has %d; keep the others with export, or import all files of that "+
-		"range with one command", selection, samples(stored), inInput)
 }
 
 // selectionOf selects the metrics and times of a region, and its values of some tags.

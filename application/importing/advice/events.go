@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -18,12 +19,12 @@ func (s *situation) repeatedIDs(d *inbound.DoublingError) (remedies []guess.Reme
 		remedies = append(remedies, hint("if one row updates the other, move the later one to a second file"))
 	case !isTwin:
 		remedies = append(remedies, hint("if they are the same events, delete the wrong ones first, as by rm --id"))
-	case m.Other.Source == inbound.StoredSource:
+	case m.Other.Source == merge.StoredSource:
 		remedies = guess.Remedies(moving(ifInputIsRight))
 	default:
 		remedies = s.oneByOne(m)
 	}
-	return slices.Concat(remedies, s.tellingApart(m),
+	return slices.Concat(remedies, tellingApart(m),
 		guess.Remedies(switching("if they are different events of one source, such as items or refunds", "add")))
 }
 
@@ -42,18 +43,18 @@ func (s *situation) twoValues(ctx context.Context) []guess.Remedy {
 // knownIDs returns the remedies for rows whose IDs are stored, or in another file, with other tags or times.
 func (s *situation) knownIDs(d *inbound.DoublingError) []guess.Remedy {
 	m := d.Matches
-	both := s.tellingApart(m)
+	both := tellingApart(m)
 	if len(both) == 0 {
 		both = append(both, hint(onlyIfNew))
 	}
 	switch {
-	case m.Other.Source != inbound.StoredSource:
+	case m.Other.Source != merge.StoredSource:
 		return append(s.oneByOne(m), both...)
 	case d.Doubling == inbound.KnownID:
 		return slices.Concat(s.ignoringNewTags(m), guess.Remedies(moving(ifInputIsRight)), both)
 	case d.Doubling == inbound.OtherSource && s.Roles.IsTable():
 		both = slices.Insert(both, 0, hint("if they are the same events, and the input has only one shop's or the "+
-			"like: name that column in --tag and the other tags in --changing-tag"))
+			"like: name that column in --source"))
 	}
 	return append(slices.Concat(s.ignoringNewTags(m), both),
 		hint("only if you know that they are the same events: delete the stored ones with rm --id, and import again"))
@@ -86,22 +87,14 @@ func (s *situation) ignoringNewTags(m inbound.Matches) []guess.Remedy {
 
 // tellingApart returns the ways to keep both events of a match: one for each tag in which they differ. Only the user
 // knows whether that is the shop or the status.
-func (s *situation) tellingApart(m inbound.Matches) []guess.Remedy {
-	keys := slices.DeleteFunc(slices.Clone(m.Tags), func(key string) bool {
+func tellingApart(m inbound.Matches) (remedies []guess.Remedy) {
+	for _, key := range m.Tags {
 		own, inRow := m.Row.Series.Tags().Get(key)
 		other, inOther := m.Other.Series.Tags().Get(key)
-		return !inRow || !inOther || own == other
-	})
-	var choices []guess.Choice
-	for _, key := range keys {
-		meaning := "if they are different events, and the " + key + " of an event never changes"
-		if !s.Roles.IsTable() {
-			choices = append(choices, s.Roles.WithTags(s.NamedTags...).WithTags(key).Choice(meaning).
-				With(guess.Flag{Name: changingTag}))
-			continue
+		if inRow && inOther && own != other {
+			meaning := "if they are different events, and the " + key + " of an event never changes"
+			remedies = append(remedies, guess.Remedy{Choice: guess.NewChoice(meaning, "source", key)})
 		}
-		changing := s.unnamed(s.Roles.WithoutTags(key).Tags)
-		choices = append(choices, s.Roles.Choice(meaning).With(guess.Flag{Name: changingTag, Values: changing}))
 	}
-	return guess.Remedies(choices...)
+	return remedies
 }

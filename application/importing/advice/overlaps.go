@@ -18,34 +18,22 @@ func switching(meaning string, names ...string) guess.Choice {
 	return c
 }
 
-// overlaps returns a command for each way to count rows whose series and time another file or the server has.
+// overlaps returns a command for each way to count rows whose series and time another file has, or that a pipe repeats.
 func (s *situation) overlaps(o inbound.Overlaps) []guess.Remedy {
-	var choices []guess.Choice
-	inFiles, differs := o.Common+o.Rival > 0, o.Rival+o.Differing > 0
-	switch {
-	case !differs:
-		choices = append(choices, switching("to count them once", "once"))
-	case inFiles:
-		choices = append(choices, switching("if each file corrects what comes before it", "once", "replace"))
-	default:
-		choices = append(choices, switching("if the input corrects the stored values", "replace"))
+	choices := []guess.Choice{switching("to count them once", "once")}
+	if o.Rival > 0 {
+		choices[0] = switching("if each file corrects what comes before it", "once", "replace")
 	}
-	if differs && o.Common > 0 {
+	if o.Rival > 0 && o.Common > 0 {
 		choices = append(choices, switching("to count equal rows once, and add the other values", "once", "add"))
 	}
-	switch {
-	case inFiles && o.Repeated == 0:
+	if o.Repeated == 0 {
 		choices = append(choices, switching("if the rows of all files count", "add"))
-	case differs:
-		choices = append(choices, switching("to add the other values, and count equal ones once", "add"))
 	}
-	if o.Repeated > 0 {
-		choices = append(choices, switching("to append all rows, each time that this is run", "again"))
-	}
-	if inFiles && s.IsRereadable {
+	if o.Repeated == 0 && s.IsRereadable {
 		choices = append(choices, guess.NewChoice("if each file has a source of its own", "tag", "file={file}"))
 	}
-	return guess.Remedies(choices...)
+	return append(guess.Remedies(choices...), appending())
 }
 
 // otherZone returns the remedies for rows that are stored with their times read in another zone.
@@ -70,5 +58,5 @@ func (s *situation) otherZone(ctx context.Context, d *inbound.DoublingError) []g
 			"then import their files again"
 	}
 	return append(keep, plan.before(s.keepingRoles(guess.Choice{Meaning: "to correct the stored times"})),
-		guess.Remedy{Choice: switching("only if they are other rows", "add")})
+		adding("only if they are other rows"), appending())
 }

@@ -27,7 +27,7 @@ func (s *situation) settle(ctx context.Context, choices ...guess.Choice) (settle
 			})
 			continue
 		case trials < trialsMax:
-			err = s.input.Try(ctx, c)
+			err = s.input.Try(ctx, c, nil)
 		}
 		if further := combine(c, err); len(further) > 0 {
 			open = append(further, open...)

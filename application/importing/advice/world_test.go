@@ -12,6 +12,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
 
@@ -43,13 +44,22 @@ func (s *server) Send(_ context.Context, rows []merge.InputRow) error {
 	return nil
 }
 
-func (s *server) Scan(_ context.Context, name metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error {
+func (s *server) Scan(_ context.Context, of guess.Selection, _ int, visit func(rawdata.Run)) error {
 	for _, r := range s.samples {
-		if r.Series.Name() == name && from <= r.At && r.At <= to {
+		if selects(of, r) {
 			values := append(metric.AppendEventID(nil, r.ID), r.Value)
 			times := slices.Repeat([]int64{int64(r.At)}, len(values))
 			visit(rawdata.Run{Series: r.Series, Times: times, Values: values})
 		}
+	}
+	return nil
+}
+
+func (s *server) DeleteMissing(_ context.Context, diff *revision.Diff) error {
+	for _, d := range diff.Deletions {
+		s.samples = slices.DeleteFunc(s.samples, func(r merge.InputRow) bool {
+			return r.Series.Key() == d.Series.Key() && d.Times.Contains(int64(r.At))
+		})
 	}
 	return nil
 }
@@ -71,38 +81,6 @@ func (s *server) Count(_ context.Context, selection guess.Selection) (count int,
 		}
 	}
 	return count, s.countErr
-}
-
-func (s *server) ScanFirst(ctx context.Context, of guess.Selection, limit int, visit func(rawdata.Run)) error {
-	name, _ := metric.New(of.Metrics[0])
-	return s.Scan(ctx, name, of.From, of.To, func(run rawdata.Run) {
-		if limit--; limit >= 0 {
-			visit(run)
-		}
-	})
-}
-
-func (s *server) Compare(_ context.Context, rows []merge.InputRow) (present, differing int, _ error) {
-	for len(rows) > 0 {
-		first, added, end := rows[0], 0, 0
-		lacked := slices.DeleteFunc(slices.Clone(s.samples), func(r merge.InputRow) bool { return !r.IsTied(first) })
-		for ; end < len(rows) && rows[end].IsTied(first); end++ {
-			if i := slices.IndexFunc(
-				lacked,
-				func(r merge.InputRow) bool { return r.Value == rows[end].Value },
-			); i >= 0 {
-				lacked = slices.Delete(lacked, i, i+1)
-				present++
-			} else {
-				added++
-			}
-		}
-		if len(lacked) > 0 && first.Copy == 0 {
-			differing += added
-		}
-		rows = rows[end:]
-	}
-	return present, differing, nil
 }
 
 func (*server) CheckRemoval(context.Context, merge.InputRow) error { return nil }
@@ -239,30 +217,16 @@ func (t table) Read(_ context.Context, visit func(merge.InputRow) error) error {
 	return nil
 }
 
-func (t table) Identity(context.Context) inbound.ImportIdentity {
-	name, own, stored := must(metric.New("cost")), regionOf(t.rows()), regionOf(t.server.samples)
-	identity := inbound.ImportIdentity{
-		NewTags: map[metric.Metric][]string{}, DroppedTags: map[metric.Metric][]string{},
-		Columns: t.roles().All, Moves: len(t.flags["move"]) > 0, Adds: len(t.flags["add"]) > 0,
-	}
-	for _, tag := range slices.Concat(t.constants(), t.identifying()) {
+func (t table) Identity() inbound.ImportIdentity {
+	keys := revision.Keys{Named: t.identifying(), Declared: t.flags["source"]}
+	for _, tag := range t.constants() {
 		key, _, _ := strings.Cut(tag, "=")
-		identity.NamedTags = append(identity.NamedTags, key)
+		keys.Constant = append(keys.Constant, key)
 	}
-	for _, key := range stored.Keys() {
-		if !slices.Contains(own.Keys(), key) {
-			identity.DroppedTags[name] = append(identity.DroppedTags[name], key)
-		}
+	return inbound.ImportIdentity{
+		NamedTags: slices.Concat(keys.Named, keys.Declared, keys.Constant), Sources: keys,
+		Moves: len(t.flags["move"]) > 0, Adds: len(t.flags["add"]) > 0, Syncs: len(t.flags["sync"]) > 0,
 	}
-	for _, key := range t.roles().Tags {
-		if slices.ContainsFunc(t.server.samples, func(r merge.InputRow) bool {
-			_, has := r.Series.Tags().Get(key)
-			return !has
-		}) {
-			identity.NewTags[name] = append(identity.NewTags[name], key)
-		}
-	}
-	return identity
 }
 
 func (table) Stream(context.Context, func(merge.InputRow) error) error { return nil }
@@ -279,7 +243,7 @@ func (t table) Summary() inbound.ImportSummary {
 	return s
 }
 
-func (t table) Try(_ context.Context, c guess.Choice) error {
+func (t table) Try(_ context.Context, c guess.Choice, _ func(merge.InputRow)) error {
 	if t.try == nil {
 		return nil
 	}

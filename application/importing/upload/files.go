@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"context"
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/domain/merge"
@@ -110,4 +111,37 @@ func (m *fileMerger) compareFile(rows []row, byValue map[float64]*copies) (added
 		}
 	}
 	return added
+}
+
+// checkFiles stops at rows without IDs whose series and time another file has, unless the user has said how they count.
+func (u *upload) checkFiles(ctx context.Context, p *part) error {
+	id := u.identity
+	if id.IsNew || id.Adds || p.firstFile >= p.lastFile {
+		return nil
+	}
+	files := u.newFileMerger(p, func(row) error { return ctx.Err() })
+	if err := p.each(files.add); err != nil {
+		return err
+	}
+	if err := files.flush(); err != nil {
+		return err
+	}
+	common, rival := files.common, files.rival
+	areBatches := p.mode == merge.Append && common.Count == 0 // Those of pipes may well have other values at one time.
+	if areBatches || (id.CountsOnce && p.mode == merge.Replace) {
+		rival = inbound.Matches{}
+	}
+	if id.CountsOnce {
+		common = inbound.Matches{}
+	}
+	if common.Count+rival.Count == 0 {
+		return nil
+	}
+	stop := &inbound.DoublingError{
+		Doubling: inbound.Overlap, Matches: rival, Overlaps: inbound.Overlaps{Common: common.Count, Rival: rival.Count},
+	}
+	if rival.Count == 0 {
+		stop.Matches = common
+	}
+	return stop
 }

@@ -1,13 +1,18 @@
 package upload
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
+
+// separator does not occur in UTF-8.
+const separator = "\xff"
 
 // idCheck applies the rules for IDs to the rows and stored events of one ID after another.
 type idCheck struct {
@@ -15,14 +20,15 @@ type idCheck struct {
 	files    map[uint32]metric.Interval
 	reply    *inbound.UploadReply
 
-	twoValues   inbound.Matches
-	inOtherFile inbound.Matches // within a second
-	shared      inbound.Matches // within a second, in one file
-	elsewhere   inbound.Matches // stored, or in another file, at another time
-	movable     inbound.Matches // what Moves would remove
-	wouldDouble bool            // one of them is within a second of a new row
-	doubtful    inbound.Matches // those of them that may be other events than their rows
-	origins     map[origin]bool // of the others
+	twoValues    inbound.Matches
+	inOtherFile  inbound.Matches // within a second
+	shared       inbound.Matches // within a second, in one file
+	elsewhere    inbound.Matches // stored, or in another file, at another time
+	movable      inbound.Matches // what Moves would remove
+	wouldDouble  bool            // one of them is within a second of a new row
+	doubtful     inbound.Matches // those of them that may be other events than their rows
+	origins      map[origin]bool // of the others
+	formerValues map[origin]*formerValue
 }
 
 // eventSlot is a series and time at which the input or the server has an ID.
@@ -42,8 +48,8 @@ func slotsOf(rows []row) (slots []eventSlot) {
 			slots = append(slots, eventSlot{row: r})
 		}
 		s := &slots[len(slots)-1]
-		s.isStored = s.isStored || r.Source == inbound.StoredSource
-		s.inInput = s.inInput || r.Source != inbound.StoredSource
+		s.isStored = s.isStored || r.Source == merge.StoredSource
+		s.inInput = s.inInput || r.Source != merge.StoredSource
 		s.hasTwoValues = s.hasTwoValues || r.Value != s.Value
 	}
 	return slots
@@ -54,7 +60,7 @@ func (c *idCheck) add(rows []row) {
 		return
 	}
 	for i, r := range rows[1:] {
-		if earlier := rows[i]; r.Source != inbound.StoredSource && r.IsTied(earlier) {
+		if earlier := rows[i]; r.Source != merge.StoredSource && r.IsTied(earlier) {
 			c.addRepetition(r, earlier)
 		}
 	}
@@ -73,6 +79,12 @@ func (c *idCheck) add(rows []row) {
 		default:
 			note(&c.elsewhere, m.input.row, m.stored)
 		}
+	}
+	for _, twin := range renamedTwins(slots, c.identity) {
+		v := cmp.Or(c.formerValues[twin.origin], &formerValue{})
+		c.formerValues[twin.origin] = v
+		note(&v.twins, twin.input.row, twin.stored)
+		v.hasNewRow = v.hasNewRow || twin.input.isNew()
 	}
 	for _, inputs := range byScope(slots, c.identity.NamedTags) {
 		for i, s := range inputs[1:] {

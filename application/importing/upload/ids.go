@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"strings"
 
+	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -57,6 +58,7 @@ type events struct {
 	ids     idFilter
 	files   map[uint32]metric.Interval // by Source
 	metrics map[metric.Metric]metric.Interval
+	renamed map[origin]bool // the tag values whose events are moved
 }
 
 func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
@@ -65,6 +67,7 @@ func (u *upload) gatherEvents(ctx context.Context, p *part) (*events, error) {
 		ids:     newIDFilter(p.events),
 		files:   map[uint32]metric.Interval{},
 		metrics: map[metric.Metric]metric.Interval{},
+		renamed: map[origin]bool{},
 	}
 	err := p.each(func(r row) error {
 		if r.ID.IsZero() {
@@ -97,13 +100,13 @@ func (e *events) eachID(visit func([]row) error) error {
 	var rows []row
 	err := e.each(func(r row) (err error) {
 		n := len(rows)
-		isFull := n >= guardRowsMax && !r.IsTied(rows[n-1])
+		isFull := n >= eventsMax && !r.IsTied(rows[n-1])
 		if n > 0 && (r.ID != rows[0].ID || r.Series.Name() != rows[0].Series.Name() || isFull) {
 			err = visit(rows)
 			rows = rows[:0]
 		}
 		// Beyond that, only further repetitions of one slot are omitted.
-		if len(rows) < 2*guardRowsMax || r.Source == inbound.StoredSource {
+		if len(rows) < 2*eventsMax || r.Source == merge.StoredSource {
 			rows = append(rows, r)
 		}
 		return err
@@ -123,7 +126,10 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 	if err != nil {
 		return nil, err
 	}
-	check := idCheck{identity: u.identity, files: all.files, reply: &u.reply, origins: map[origin]bool{}}
+	check := idCheck{
+		identity: u.identity, files: all.files, reply: &u.reply,
+		origins: map[origin]bool{}, formerValues: map[origin]*formerValue{},
+	}
 	if err := all.eachID(func(rows []row) error {
 		check.add(rows)
 		return ctx.Err()
@@ -131,6 +137,12 @@ func (u *upload) checkIDs(ctx context.Context, p *part) (*events, error) {
 		return nil, err
 	}
 	moving, err := u.checkMoves(ctx, all, &check)
+	if err == nil {
+		err = u.checkRenames(ctx, all, check.formerValues)
+	}
+	if len(all.renamed) > 0 {
+		moving = all
+	}
 	switch {
 	case err != nil || u.identity.Adds:
 	case check.shared.Count > 0:
@@ -172,11 +184,20 @@ func (u *upload) move(ctx context.Context, all *events) error {
 		return nil
 	}
 	return all.eachID(func(rows []row) error {
-		for _, m := range formerSlots(slotsOf(rows), u.identity.NamedTags) {
-			if !m.isMovable() {
-				continue
+		slots := slotsOf(rows)
+		var former []row
+		for _, m := range formerSlots(slots, u.identity.NamedTags) {
+			if m.isMovable() {
+				former = append(former, m.stored)
 			}
-			if err := u.target.Remove(ctx, m.stored, furtherTags(m.stored, rows)); err != nil {
+		}
+		for _, twin := range renamedTwins(slots, u.identity) {
+			if all.renamed[twin.origin] {
+				former = append(former, twin.stored)
+			}
+		}
+		for _, stored := range former {
+			if err := u.target.Remove(ctx, stored, furtherTags(stored, rows)); err != nil {
 				return err
 			}
 		}

@@ -36,12 +36,15 @@ func outcomeOf(t *testing.T, stored string, in input) string {
 	t.Helper()
 	s := newServer()
 	s.scanned = rowsOf(stored)
-	reply, err := uploader{s, &memorySpool{}, limits{runBytes: 150, requestRows: 3, tiesMax: 9}}.Upload(t.Context(), in)
+	l := limits{runBytes: 150, requestRows: 3, tiesMax: 9, othersMax: 99}
+	reply, err := uploader{s, &memorySpool{}, l}.Upload(t.Context(), in)
 	if stop, is := errors.AsType[*inbound.DoublingError](err); is && len(s.requests) == 0 {
-		names := []string{"", "two values", "known ID", "new tag", "doubtful", "other source", "shared", "elsewhere"}
+		names := []string{"", "two values", "known ID", "doubtful", "other source", "shared", "elsewhere"}
 		switch m := stop.Matches; {
 		case stop.Doubling == inbound.Overlap:
 			return fmt.Sprintf("%+v %v for %v", stop.Overlaps, m.Row.Value, m.Other.Value)
+		case stop.Doubling == inbound.Revision:
+			return describeDiff(stop.Diff)
 		case stop.Doubling == inbound.OtherZone:
 			return fmt.Sprint("stored with ", stop.StoredOffset)
 		case stop.Doubling >= inbound.SharedID:
@@ -145,33 +148,4 @@ func TestKnownIDsInAPipe(t *testing.T) {
 	if got, want := outcomeOf(t, "a1/0/5/x", input{read: rows}), "known ID[a]"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-}
-
-func TestNewTags(t *testing.T) {
-	name, _ := metric.New("m")
-	identity := inbound.ImportIdentity{NewTags: map[metric.Metric][]string{name: {"b"}}}
-	f := func(stored, file, want string) {
-		t.Helper()
-		if got := outcomeOf(t, stored, input{read: rowsOf(file), identity: identity}); got != want {
-			t.Errorf("%s over %s: %q, want %q", file, stored, got, want)
-		}
-	}
-	f("a1/0/5 a1/1/6", "a1b1/0/5 a1b2/1/6 a1b1/2/7", "new tag[b]")
-	f("a1/0/5/x", "a1b1/0/5", "new tag[b]")
-	f("a1/0/5 a1/1/6", "a1b1/2/5", "")
-	f("a1/0/5 a1/1/6 a1/2/7", "a1b1/0/5 a1b1/1/8 a1b1/2/9", "")
-	f("a1/0/5", "a1/0/5 a1b1/0/5", "")
-	f("a1/0/5 a1b1/0/5", "a1b1/0/5", "")
-	f("a1b2/0/5", "a1b1/0/5", "")
-	f("a1/0/5 a1/0/6", "a1/0/5 a1b1/0/6", "new tag[b]") // The new column has empty cells.
-	f("a1/0/5 a1/2/6 a1/4/7 a1/6/8", "a1b1/0/5 a1b1/1/6 a1b1/3/7 a1b1/5/8 a1b1/7/9", "")
-
-	identity.DroppedTags = map[metric.Metric][]string{name: {"c"}}
-	f("a1c1/0/5 a1c2/0/5", "a1b1/0/5 a1b2/0/5", "new tag[b c]")
-	f("a1c1/0/5 a1c2/0/6 a1c3/0/7", "a1/0/5", "new tag[c]")
-	f("a1c1/0/5", "a2b1/0/5", "")
-	f("a1c1/0/5 a1c2/1/6", "a1/0/5/x a1/1/6/y", "new tag[c]")
-	f("a1c1/0/5/z a1c2/1/9", "a1/0/5/x a1/1/6/y", "")
-	f("c1/0/0 c1/1/0 c1/2/7", "b2/0/0 b2/1/0 b2/2/0", "")   // another source with flat values
-	f("a1/0/5 a1/0/6 a1/0/7", "a1b1/0/5 a1/1/5 a1/2/6", "") // the next export, and a coincidence
 }

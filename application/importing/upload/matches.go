@@ -17,11 +17,16 @@ import (
 
 // note counts a match.
 func note(m *inbound.Matches, r, other row) {
-	if m.Count == 0 || cmp.Or(cmp.Compare(r.Source, m.Row.Source), cmp.Compare(r.Line, m.Row.Line)) < 0 {
-		m.Row, m.Other = r, other
+	join(m, inbound.Matches{Count: 1, Row: r, Other: other, Tags: changedTags(r, other)})
+}
+
+// join adds further matches.
+func join(m *inbound.Matches, more inbound.Matches) {
+	if r := more.Row; m.Count == 0 || cmp.Or(cmp.Compare(r.Source, m.Row.Source), cmp.Compare(r.Line, m.Row.Line)) < 0 {
+		m.Row, m.Other = r, more.Other
 	}
-	m.Count++
-	for _, key := range changedTags(r, other) {
+	m.Count += more.Count
+	for _, key := range more.Tags {
 		if i, known := slices.BinarySearch(m.Tags, key); !known {
 			m.Tags = slices.Insert(m.Tags, i, key)
 		}
@@ -53,7 +58,8 @@ func extend[K comparable](intervals map[K]metric.Interval, key K, at metric.Time
 func eachStored(
 	ctx context.Context, t outbound.ImportTarget, name metric.Metric, times metric.Interval, visit func(row),
 ) error {
-	return t.Scan(ctx, name, times.First(), times.Last(), asRows(visit))
+	selection := guess.Selection{Metrics: []string{name.String()}, From: times.First(), To: times.Last()}
+	return t.Scan(ctx, selection, 0, asRows(visit))
 }
 
 // asRows returns a visitor of stored values that passes their samples on as rows.
@@ -62,9 +68,13 @@ func asRows(visit func(row)) func(rawdata.Run) {
 	return func(run rawdata.Run) {
 		rows = merge.AppendRows(rows[:0], 0, rawdata.ColumnOf(run.Times, run.Values))
 		for _, r := range rows {
-			visit(row{Identity: r.Identity, Series: run.Series, At: r.At, Value: r.Value, Source: inbound.StoredSource})
+			visit(storedRow(run.Series, r))
 		}
 	}
+}
+
+func storedRow(series metric.Series, r merge.Row) row {
+	return row{Identity: r.Identity, Series: series, At: r.At, Value: r.Value, Source: merge.StoredSource}
 }
 
 // selections returns one for each metric in the dictionary of a part. It covers the rows in few other series.

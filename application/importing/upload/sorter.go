@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// windowBits makes windows of 18 minutes, within which the rows of a series stay together.
-	windowBits = 30
 	// rowBytes and seriesBytes estimate the memory of a row without its ID, and of a series without its key.
 	rowBytes    = 72
 	seriesBytes = 300
+	// From largeRunRows on, the buffer grows to its full size. Growing by a quarter would copy each row five times.
+	largeRunRows = 4096
 	// readBytesMax bounds the buffer of a run.
 	readBytesMax = 256 << 10
 )
@@ -65,7 +65,7 @@ func bySlot(a, b *entry) int {
 	switch {
 	case a.Mode != b.Mode:
 		return cmp.Compare(a.Mode, b.Mode)
-	case a.At>>windowBits != b.At>>windowBits:
+	case merge.WindowOf(a.At) != merge.WindowOf(b.At):
 		return cmp.Compare(a.At, b.At)
 	case a.number != b.number:
 		return cmp.Compare(a.number, b.number)
@@ -89,31 +89,62 @@ func (e *entry) rank() int {
 	return 0
 }
 
-func (s *sorter) add(r row) error {
-	key := r.Series.Key()
+func (s *sorter) add(r row) error { return s.addNumbered(r, s.numberOf(r.Series)) }
+
+// numberOf returns the number of a series, or 0 if the dictionary is full.
+func (s *sorter) numberOf(series metric.Series) uint32 {
+	key := series.Key()
 	number := s.numbers[key]
-	switch {
-	case number > 0:
-		r.Series = s.dictionary[number-1]
-	case s.dictionaryBytes < s.limits.dictionaryBytes:
-		s.dictionary = append(s.dictionary, r.Series)
+	if number == 0 && s.dictionaryBytes < s.limits.dictionaryBytes {
+		s.dictionary = append(s.dictionary, series)
 		s.dictionaryBytes += seriesBytes + len(key)
 		number = uint32(len(s.dictionary))
 		s.numbers[key] = number
-	default:
-		s.pendingBytes += seriesBytes + len(key)
+	}
+	return number
+}
+
+func (s *sorter) addNumbered(r row, number uint32) error {
+	if number > 0 {
+		r.Series = s.dictionary[number-1]
+	} else {
+		s.pendingBytes += seriesBytes + len(r.Series.Key())
+	}
+	if n := len(s.pending); n == cap(s.pending) && n >= largeRunRows {
+		s.pending = slices.Grow(s.pending, max(1, s.limits.runBytes/rowBytes+1-n))
 	}
 	s.pending = append(s.pending, entry{r, number, uint32(len(s.pending))})
 	s.pendingBytes += rowBytes + len(r.ID.Packed())
 	if s.pendingBytes < s.limits.runBytes {
 		return nil
 	}
+	return s.spill()
+}
+
+// spill moves the pending rows to the spool.
+func (s *sorter) spill() error {
 	n, err := s.spool.Write(s.encodePending())
 	s.spooled = append(s.spooled, section{s.spool.size, int64(n)})
 	s.spool.size += int64(n)
 	s.pending = s.pending[:0]
 	s.pendingBytes = 0
 	return err
+}
+
+// fork returns a sorter that has the rows of s, and takes further ones. s takes no more rows, and may lose its buffer
+// and its numbers to the other one.
+func (s *sorter) fork() (other *sorter, err error) {
+	if len(s.spooled) > 0 {
+		err = s.spill()
+	}
+	other = new(*s)
+	other.spooled = slices.Clip(s.spooled)
+	if len(s.pending) == 0 {
+		s.pending = nil
+	} else {
+		other.pending = slices.Clone(s.pending)
+	}
+	return other, err
 }
 
 // encodePending returns the rows that are not in the spool as a run.

@@ -66,13 +66,11 @@ func rewrittenKeys(series metric.Series) []string {
 	return slices.Compact(keys)
 }
 
-// eachRewritten visits what a spreadsheet may make of a slot, whose series has these rewrittenKeys.
+// eachRewritten visits what a spreadsheet may make of the slot of an event, whose series has these rewrittenKeys.
 func eachRewritten(s slot, keys []string, visit func(slot)) {
-	ids, times := []string{"", s.id}, []metric.Timestamp{s.at}
-	if s.id != "" {
-		for _, spell := range spellings {
-			ids = append(ids, spell(s.id))
-		}
+	ids, times := []string{s.id}, []metric.Timestamp{s.at}
+	for _, spell := range spellings {
+		ids = append(ids, spell(s.id))
 	}
 	for _, unit := range []metric.Timestamp{metric.Millisecond, second, minute} {
 		times = append(times, s.at/unit*unit, (s.at+unit/2)/unit*unit)

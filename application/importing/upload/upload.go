@@ -3,7 +3,6 @@
 package upload
 
 import (
-	"cmp"
 	"context"
 	"math"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 )
@@ -23,6 +23,7 @@ type limits struct {
 	dictionaryBytes int // series that the spool refers to by number
 	requestRows     int
 	tiesMax         int // rows of a request that a replaced timestamp extends
+	othersMax       int // samples of a metric that are read whatever their source
 }
 
 type uploader struct {
@@ -35,6 +36,7 @@ type uploader struct {
 func New(target outbound.ImportTarget, spool outbound.Spool) inbound.Uploader {
 	bounds := limits{
 		runBytes: 16 << 20, dictionaryBytes: 64 << 20, requestRows: 10_000, tiesMax: metric.BatchSamplesMax,
+		othersMax: 50_000,
 	}
 	return struct {
 		uploader
@@ -52,17 +54,17 @@ func (u uploader) Upload(ctx context.Context, input inbound.ImportInput) (inboun
 	p := up.newPart()
 	if err := input.Read(ctx, func(r row) error {
 		if r.BeginsPart && up.shared.size == 0 { // The spool would grow with each part.
-			up.identity = input.Identity(ctx)
+			up.identity = input.Identity()
 			if err := up.store(ctx, p); err != nil {
 				return err
 			}
 			p = up.newPart()
 		}
-		return p.add(r)
+		return p.add(r, input)
 	}); err != nil {
 		return inbound.UploadReply{}, err
 	}
-	up.identity = input.Identity(ctx)
+	up.identity = input.Identity()
 	if err := up.store(ctx, p); err != nil {
 		return inbound.UploadReply{}, err
 	}
@@ -86,33 +88,60 @@ type upload struct {
 type part struct {
 	*sorter
 
-	needsGuard        bool
+	hasDatabases      bool // points of several, which may collide
+	mayBeRespelled    bool // some row
 	events            int  // rows with IDs
 	meetsPlainSamples bool // the server has samples without IDs in the time range of those
 
-	times metric.Interval // of the rows that are no points, and have a time
-	// The plain rows of an input have one mode, and lie in these files.
-	plainMode           merge.Mode
-	firstFile, lastFile uint32
+	// These describe the rows that are no points, and have a time. They have one mode.
+	times    metric.Interval
+	mode     merge.Mode
+	input    revision.Input
+	extents  []*revision.Extent // by the number of a series: that of the last file which has it
+	keys     revision.Keys      // of keysFile
+	keysFile uint32
+
+	firstFile, lastFile uint32 // with plain rows
 }
 
 func (u *upload) newPart() *part {
-	return &part{sorter: newSorter(u.shared, u.limits, bySlot), times: metric.NoTime, firstFile: math.MaxUint32}
+	return &part{
+		sorter: newSorter(u.shared, u.limits, bySlot), times: metric.NoTime,
+		firstFile: math.MaxUint32, keysFile: math.MaxUint32,
+	}
 }
 
-func (p *part) add(r row) error {
-	p.needsGuard = p.needsGuard || (r.IsPoint && r.Source > 0) || isGuarded(r)
+func (p *part) add(r row, input inbound.ImportInput) error {
+	number := p.numberOf(r.Series)
+	p.hasDatabases = p.hasDatabases || (r.IsPoint && r.Source > 0)
+	p.mayBeRespelled = p.mayBeRespelled || mayBeRespelled(r)
 	if !r.ID.IsZero() {
 		p.events++
 	}
 	if !r.IsPoint && r.At != merge.Untimed {
 		p.times = p.times.Hull(metric.Instant(int64(r.At)))
+		p.mode = r.Mode
+		p.extentOf(r, number, input).AddTime(r.At)
 	}
 	if isPlain(r) {
 		p.firstFile, p.lastFile = min(p.firstFile, r.Source), max(p.lastFile, r.Source)
-		p.plainMode = r.Mode
 	}
-	return p.sorter.add(r)
+	return p.addNumbered(r, number)
+}
+
+// extentOf adds the series of a row to p.input, once for each file as far as it has a number.
+func (p *part) extentOf(r row, number uint32, input inbound.ImportInput) *revision.Extent {
+	for len(p.extents) <= int(number) {
+		p.extents = append(p.extents, nil)
+	}
+	if e := p.extents[number]; number > 0 && e != nil && e.File == r.Source {
+		return e
+	}
+	if p.keysFile != r.Source {
+		p.keys, p.keysFile = input.Identity().Sources, r.Source
+	}
+	p.extents[number] = p.input.AddSeries(r.Source, r.Series, p.keys)
+	return p.extents[number]
 }
 
 // isPlain reports whether a row is identified by nothing but its series, time and value.
@@ -124,16 +153,20 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	if err != nil {
 		return err
 	}
-	if err := u.checkSamples(ctx, p); err != nil {
-		return err
+	for _, check := range []func(context.Context, *part) error{
+		u.checkDatabases, u.checkSpellings, u.checkZones, u.checkFiles,
+		u.compare, // It comes last, because it may delete.
+	} {
+		if err := check(ctx, p); err != nil {
+			return err
+		}
 	}
-	if err := u.checkZones(ctx, p); err != nil {
-		return err
-	}
-	if err := u.checkOverlaps(ctx, p); err != nil {
-		return err
-	}
-	files := u.newFileMerger(p, func(r row) error { return u.batcher.add(ctx, r) })
+	files := u.newFileMerger(p, func(r row) error {
+		if u.identity.Syncs {
+			r.Mode = merge.Replace
+		}
+		return u.batcher.add(ctx, r)
+	})
 	superseded, err := eachWinner(p.sorter, files.add)
 	if err != nil {
 		return err
@@ -149,20 +182,13 @@ func (u *upload) store(ctx context.Context, p *part) error {
 	return u.move(ctx, events)
 }
 
-// checkSamples looks for stored samples that come back with other tags, or changed by a spreadsheet.
-func (u *upload) checkSamples(ctx context.Context, p *part) error {
-	statuses := newChangedTagGuard(u.target, u.identity)
-	if !p.needsGuard && !statuses.hasKeys() && len(u.identity.NewTags)+len(u.identity.DroppedTags) == 0 {
+// checkDatabases stops if two databases have a point of the same series and time.
+func (u *upload) checkDatabases(ctx context.Context, p *part) error {
+	if !p.hasDatabases {
 		return nil
 	}
-	changes := &guard{target: u.target, moves: u.identity.Moves}
-	tags := &tagGuard{target: u.target, identity: u.identity, checksEvents: p.meetsPlainSamples}
-	if _, err := eachWinner(p.sorter, func(r row) error {
-		return cmp.Or(tags.add(ctx, r), changes.add(ctx, r), statuses.add(ctx, r))
-	}); err != nil {
-		return err
-	}
-	return cmp.Or(tags.finish(ctx), changes.finish(ctx), statuses.finish(ctx))
+	_, err := eachWinner(p.sorter, func(row) error { return ctx.Err() })
+	return err
 }
 
 // eachWinner visits the rows in order, except the points that a later one supersedes.

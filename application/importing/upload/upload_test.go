@@ -16,6 +16,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/property"
@@ -34,7 +35,7 @@ type input struct {
 	identity       inbound.ImportIdentity
 }
 
-func (i input) Identity(context.Context) inbound.ImportIdentity { return i.identity }
+func (i input) Identity() inbound.ImportIdentity { return i.identity }
 
 func (i input) Read(_ context.Context, visit func(row) error) error   { return each(i.read, visit) }
 func (i input) Stream(_ context.Context, visit func(row) error) error { return each(i.streamed, visit) }
@@ -92,47 +93,28 @@ func (s *server) Send(_ context.Context, rows []row) error {
 	return nil
 }
 
-func (s *server) Scan(_ context.Context, _ metric.Metric, from, to metric.Timestamp, visit func(rawdata.Run)) error {
+// Scan ignores the tags of a selection, which only spare reads.
+func (s *server) Scan(_ context.Context, of guess.Selection, limit int, visit func(rawdata.Run)) error {
+	visited := 0
 	for _, r := range s.scanned {
-		if values := append(metric.AppendEventID(nil, r.ID), r.Value); from <= r.At && r.At <= to {
-			visit(
-				rawdata.Run{Series: r.Series, Times: slices.Repeat([]int64{int64(r.At)}, len(values)), Values: values},
-			)
+		if r.At < of.From || r.At > of.To || (limit > 0 && visited >= limit) {
+			continue
 		}
+		values := append(metric.AppendEventID(nil, r.ID), r.Value)
+		visited += len(values)
+		visit(rawdata.Run{Series: r.Series, Times: slices.Repeat([]int64{int64(r.At)}, len(values)), Values: values})
 	}
 	return nil
 }
 
-func (s *server) ScanFirst(ctx context.Context, of guess.Selection, limit int, visit func(rawdata.Run)) error {
-	name, _ := metric.New(of.Metrics[0])
-	return s.Scan(ctx, name, of.From, of.To, func(run rawdata.Run) {
-		if limit--; limit >= 0 {
-			visit(run)
-		}
-	})
-}
-
-func (s *server) Compare(_ context.Context, rows []merge.InputRow) (present, differing int, _ error) {
-	for len(rows) > 0 {
-		first, added, end := rows[0], 0, 0
-		lacked := slices.DeleteFunc(slices.Clone(s.scanned), func(r merge.InputRow) bool { return !r.IsTied(first) })
-		for ; end < len(rows) && rows[end].IsTied(first); end++ {
-			if i := slices.IndexFunc(
-				lacked,
-				func(r merge.InputRow) bool { return r.Value == rows[end].Value },
-			); i >= 0 {
-				lacked = slices.Delete(lacked, i, i+1)
-				present++
-			} else {
-				added++
-			}
-		}
-		if len(lacked) > 0 && first.Copy == 0 {
-			differing += added
-		}
-		rows = rows[end:]
+func (s *server) DeleteMissing(_ context.Context, diff *revision.Diff) error {
+	for _, d := range diff.Deletions {
+		s.removed = append(s.removed, fmt.Sprintf("%s %d-%d", d.Series.Key(), d.Times.From/1000, d.Times.To/1000))
+		maps.DeleteFunc(s.values, func(at slot, _ []float64) bool {
+			return at.key == d.Series.Key() && d.Times.Contains(int64(at.at))
+		})
 	}
-	return present, differing, nil
+	return nil
 }
 
 func (*server) CheckRemoval(context.Context, row) error { return nil }
@@ -200,7 +182,7 @@ func TestNativeRequestsHaveWholeMillisecondsOfOneRecord(t *testing.T) {
 	}
 }
 
-func TestGuard(t *testing.T) {
+func TestSpreadsheetsChangeRows(t *testing.T) {
 	f := func(stops bool, stored row, file ...row) {
 		t.Helper()
 		s := newServer()
@@ -208,14 +190,8 @@ func TestGuard(t *testing.T) {
 		_, err := New(s, nil).Upload(t.Context(), input{read: file})
 		_, isDoubling := errors.AsType[*inbound.DoublingError](err)
 		if (isDoubling || fault.KindOf(err) == fault.Invalid) != stops || (len(s.requests) == 0) != stops {
-			t.Errorf(
-				"%v over %v: %v after %d requests, want stops=%v",
-				slotOf(file[0]),
-				slotOf(stored),
-				err,
-				len(s.requests),
-				stops,
-			)
+			t.Errorf("%v over %v: %v after %d requests, want stops=%v",
+				slotOf(file[0]), slotOf(stored), err, len(s.requests), stops)
 		}
 	}
 	const at = minute + 1_123_756
@@ -234,16 +210,14 @@ func TestGuard(t *testing.T) {
 		f(true, newRow("a", at, 1, c[0]), newRow("a", minute, 1, c[1]))
 	}
 	plain := newRow("a", at, 1, "")
-	for _, rounded := range []metric.Timestamp{at - 756, at + 244, minute + second, minute} {
+	for _, rounded := range []metric.Timestamp{at - 756, minute + second, minute} {
 		f(true, plain, newRow("a", rounded, 1, ""))
-		f(false, plain, newRow("a", rounded, 2, ""))
 	}
-	f(false, plain, newRow("a", minute, 1, ""), newRow("a", 2*minute, 1, ""), newRow("a", 3*minute, 1, ""))
 	f(false, plain, newRow("a", at, 2, ""), newRow("b", at, 1, ""))
 	f(true, newRow("a", at, 1, "x"), plain)
 	f(false, newRow("a", at, 1, "x"), newRow("a", at, 1, "y"))
 	f(true, newRow("a", at, 1, "x"), newRow("a", minute, 2, "x"))
-	f(false, plain, newRow("a", at, 1, "x"))
+	f(true, plain, newRow("a", at, 1, "x"))
 	f(false, plain, newRow("a", at, 2, "x"))
 	added := newRow("'+x", at, 1, "")
 	added.Mode = merge.Union
@@ -253,7 +227,7 @@ func TestGuard(t *testing.T) {
 	f(true, newRow("a", at, 1, "-5"), added)
 }
 
-func TestGuardFindsDroppedSeconds(t *testing.T) {
+func TestDroppedSecondsStop(t *testing.T) {
 	for _, raise := range []float64{0, 1000} {
 		s := newServer()
 		var file []row
@@ -278,17 +252,5 @@ func TestPartsOfAPipeAreStoredOneByOne(t *testing.T) {
 	if err != nil || reply.Superseded != 1 || !slices.Equal(s.requests, []int{1, 2}) ||
 		s.values[slotOf(rows[0])][0] != 4 {
 		t.Errorf("%v in requests of %v rows, %d superseded, %v", s.values, s.requests, reply.Superseded, err)
-	}
-}
-
-func TestGuardFindsAddedIDs(t *testing.T) {
-	s := newServer()
-	var file []row
-	for i := range metric.Timestamp(pairedMin) {
-		s.scanned = append(s.scanned, newRow("a", i*second, 5, ""))
-		file = append(file, newRow("a", i*second, 5, fmt.Sprint("A", int(i))))
-	}
-	if _, err := New(s, nil).Upload(t.Context(), input{read: file}); err == nil || len(s.requests) > 0 {
-		t.Errorf("%v after %d requests, want a stop", err, len(s.requests))
 	}
 }

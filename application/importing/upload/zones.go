@@ -90,7 +90,7 @@ func (u *upload) checkZones(ctx context.Context, p *part) error {
 func (u *upload) readProbes(ctx context.Context, p *part) (sets []probeSet, err error) {
 	read := func(selection guess.Selection, isAround bool) error {
 		set := probeSet{isAround: isAround}
-		err := u.target.ScanFirst(ctx, selection, probesMax, asRows(func(stored row) {
+		err := u.target.Scan(ctx, selection, probesMax, asRows(func(stored row) {
 			if p.numbers[stored.Series.Key()] > 0 && metric.IsFinite(stored.Value) {
 				set.probes = append(set.probes, &probe{row: stored})
 			}

@@ -25,7 +25,7 @@ func TestOverlaps(t *testing.T) {
 		for i := range in.read {
 			in.read[i].Mode = mode
 		}
-		l := limits{runBytes: 150, dictionaryBytes: 9999, requestRows: 3, tiesMax: 9}
+		l := limits{runBytes: 150, dictionaryBytes: 9999, requestRows: 3, tiesMax: 9, othersMax: 99}
 		_, err := uploader{s, &memorySpool{}, l}.Upload(t.Context(), in)
 		var sent []float64
 		for _, values := range s.values {
@@ -41,12 +41,12 @@ func TestOverlaps(t *testing.T) {
 		}
 	}
 	f("a1/0/5", "a1/0/5 a1/0/7 a1/0/7 a2/0/6", "[5 6 7 7]")
-	f("a1/0/5 a1/1/6 a1/2/7", "a1/0/5 a1/1/9 a1/2/7 a1/3/8", "Differing:1} 9 for 6")
-	f("a1/0/9", "a1/0/1 a1/0/2 a1/0/3 a1/0/4 a1/0/5", "Differing:5}")
+	f("a1/0/5 a1/1/6 a1/2/7", "a1/0/5 a1/1/9 a1/2/7 a1/3/8", "revised +2 -1")
+	f("a1/0/9", "a1/0/1 a1/0/2 a1/0/3 a1/0/4 a1/0/5", "revised +5 -1")
 	f("a1/0/1", "a1/0/1 a1/0/2 a1/0/3 a1/0/4 a1/0/5", "[1 2 3 4 5]")
 	f("", "a1/0/5 | a1/1/5 a2/0/5", "[5 5 5]")
-	f("", "a1/0/5 a1/1/6 | a1/1/6 a1/2/7", "{Common:1 Rival:0 Repeated:0 Differing:0} 6 for 6")
-	f("a1/0/4", "a1/0/5 a1/1/6 | a1/1/7", "{Common:0 Rival:1 Repeated:0 Differing:1} 7 for 6")
+	f("", "a1/0/5 a1/1/6 | a1/1/6 a1/2/7", "{Common:1 Rival:0 Repeated:0} 6 for 6")
+	f("a1/0/4", "a1/0/5 a1/1/6 | a1/1/7", "{Common:0 Rival:1 Repeated:0} 7 for 6")
 	f("", "a1/0/5/x | a1/0/5/x a1/0/6/y", "[5 6]")
 
 	identity.CountsOnce = true
@@ -66,11 +66,12 @@ func TestOverlaps(t *testing.T) {
 	f("", "a1/0/5 a1/1/8 a1/0/1/x | a1/0/6 a1/0/6", "[1 6 6 8]")
 
 	mode, identity.CountsOnce = merge.Append, false
-	f("a1/0/5", "a1/0/6", "[6]")
+	f("a1/0/5", "a1/1/6", "[6]")
+	f("a1/0/5", "a1/0/6", "revised")
 	f("", "a1/0/5 | a1/0/6", "[5 6]")
 	f("a1/0/5/x", "a1/0/5/x", "[5]")
-	f("a1/0/5", "a1/0/5 a1/1/6", "Repeated:1 Differing:0")
-	f("a1/0/5 a1/1/7", "a1/0/5 a1/1/6", "Repeated:1 Differing:1")
+	f("a1/0/5", "a1/0/5 a1/1/6", "Repeated:1")
+	f("a1/0/5 a1/1/7", "a1/0/5 a1/1/6", "revised")
 	identity.IsNew = true
 	f("a1/0/5", "a1/0/5", "[5]")
 }
