@@ -28,6 +28,7 @@ var cardinalityShapes = []struct {
 	{"events", measureEvents},
 	{"shuffled", measureShuffled},
 	{"otlp", measureOTLP},
+	{"quotient", measureQuotient},
 	{"shares", measureShares},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
