@@ -17,6 +17,8 @@ const (
 	syncsMax = 8
 	// scanInterval is the longest time between two scans, which notice expired silences.
 	scanInterval = time.Minute
+	// ownershipInterval is how often the queue looks which groups this node owns, which is several times per handover.
+	ownershipInterval = time.Second
 	// notificationTTL is how long a notification stays queued for a receiver that does not accept it.
 	notificationTTL = 24 * time.Hour
 	// stopTimeout is how long a stop waits for syncs and sends in flight, so that no other node repeats them.
@@ -51,13 +53,13 @@ func (q *queue) run(ctx context.Context) {
 	}
 }
 
-// idle waits until there may be a job. Meanwhile it looks for lost groups several times per handover: no evaluation
-// tells of the loss, and a group that returned unnoticed would skip its handover.
+// idle waits until there may be a job. Meanwhile it follows the ownership of groups. No evaluation tells of a loss, and
+// a group that returned unnoticed would skip its handover. The first evaluation after a takeover may be far off.
 func (q *queue) idle(ctx context.Context, due <-chan time.Time) {
 	for {
 		var check <-chan time.Time
-		if q.c.Handover > 0 {
-			check = q.c.Timer.After(beat.Until(q.c.Clock.Now(), q.c.Handover/3))
+		if q.c.Webhook != nil {
+			check = q.c.Timer.After(beat.Until(q.c.Clock.Now(), ownershipInterval))
 		}
 		select {
 		case <-ctx.Done():
@@ -67,7 +69,11 @@ func (q *queue) idle(ctx context.Context, due <-chan time.Time) {
 		case <-due:
 			return
 		case <-check:
+			owned := q.c.Groups.Owned()
 			q.mu.Lock()
+			for _, key := range owned {
+				q.group(key)
+			}
 			q.dropLostGroups()
 			q.mu.Unlock()
 		}

@@ -43,6 +43,17 @@ func (g Groups) Owns(key rule.Key) bool {
 	return ok && g.Owners.Owns(task)
 }
 
+// Owned implements outbound.AlertingGroups.
+func (g Groups) Owned() (keys []rule.Key) {
+	groups, _ := g.Registry.Groups()
+	for i := range groups {
+		if key := groups[i].Key(); groups[i].HasAlerts() && g.Owns(key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // Removed implements outbound.AlertingGroups.
 func (g Groups) Removed(keys []rule.Key) (removed []rule.Key) {
 	if !g.Configuration.IsLoaded() {
@@ -51,9 +62,7 @@ func (g Groups) Removed(keys []rule.Key) (removed []rule.Key) {
 	groups, _ := g.Registry.Groups()
 	alerting := map[rule.Key]bool{}
 	for _, group := range groups {
-		for _, r := range group.Rules {
-			alerting[group.Key()] = alerting[group.Key()] || r.Alert != ""
-		}
+		alerting[group.Key()] = alerting[group.Key()] || group.HasAlerts()
 	}
 	view := g.Owners.View()
 	for _, key := range keys {

@@ -62,7 +62,8 @@ func (j *janitor) run(ctx context.Context) {
 	}
 }
 
-// resolveRemoved resolves the open alerts of this node's groups that have been missing for removedAfter.
+// resolveRemoved resolves the open alerts of this node's groups that have been missing for removedAfter. Every
+// node measures that time, so that a takeover does not restart it.
 func (j *janitor) resolveRemoved(entries []outbound.LedgerEntry) {
 	open := map[rule.Key]bool{}
 	for _, e := range entries {
@@ -72,15 +73,12 @@ func (j *janitor) resolveRemoved(entries []outbound.LedgerEntry) {
 	}
 	now, missing := j.c.Clock.Monotonic(), map[rule.Key]time.Duration{}
 	for _, key := range j.c.Groups.Removed(slices.Collect(maps.Keys(open))) {
-		if !j.c.Groups.Owns(key) {
-			continue
-		}
 		since, known := j.missing[key]
 		if !known {
 			since = now
 		}
 		missing[key] = since
-		if now-since >= removedAfter {
+		if now-since >= removedAfter && j.c.Groups.Owns(key) {
 			j.queue.observe(key, j.c.Clock.Now(), nil)
 		}
 	}

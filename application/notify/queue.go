@@ -33,7 +33,7 @@ type queue struct {
 type group struct {
 	key       rule.Key
 	alerts    map[string]*alert // by alert ID
-	evaluated time.Time         // the newest evaluation
+	evaluated time.Time         // the newest evaluation; zero until the first since the takeover
 	loaded    bool              // the ledger has been read since this node took the group over
 	stale     bool              // another node has written to the ledger since it was read
 	takenAt   time.Duration     // monotonic: when this node took the group over
@@ -73,6 +73,18 @@ func newQueue(c Config) *queue {
 	return q
 }
 
+// group returns the group with a key, which it takes over if necessary.
+func (q *queue) group(key rule.Key) *group {
+	g := q.mu.groups[key]
+	if g == nil {
+		now := q.c.Clock.Monotonic()
+		g = &group{key: key, alerts: map[string]*alert{}, takenAt: now, syncAt: now + q.c.Handover}
+		q.mu.groups[key] = g
+		q.rescan()
+	}
+	return g
+}
+
 // alert returns the alert with an ID, which it adds if necessary.
 func (g *group) alert(id string) *alert {
 	a := g.alerts[id]
@@ -94,11 +106,9 @@ func (a *alert) entryDirty() bool { return !a.backlog.Progress.Equal(a.entry.Pro
 func (q *queue) observe(key rule.Key, at time.Time, current map[string]notification.Notification) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	g := q.mu.groups[key]
-	if g == nil {
-		now := q.c.Clock.Monotonic()
-		g = &group{key: key, alerts: map[string]*alert{}, takenAt: now, syncAt: now + q.c.Handover}
-		q.mu.groups[key] = g
+	g := q.group(key)
+	if g.evaluated.IsZero() { // The first load has skipped the entries that need an evaluation.
+		g.loaded = false
 	}
 	g.evaluated = at
 	for id, n := range current {
@@ -130,9 +140,10 @@ func (a *alert) buffer(o notification.Observation) {
 	a.early = append(a.early[max(len(a.early)-2*notification.FiringsMax, 0):], o)
 }
 
-// apply adds an observation to an alert's backlog.
+// apply adds an observation to an alert's backlog, unless a previous owner has seen a later evaluation than this node.
 func (q *queue) apply(a *alert, o notification.Observation) {
-	if a.backlog.Observe(o, q.c.Clock.Now()) {
+	now := q.c.Clock.Now()
+	if !a.backlog.IsAheadOf(a.group.evaluated, now) && a.backlog.Observe(o, now) {
 		a.recordDirty = true
 		q.count(notification.Overflowed, a.backlog.Trim())
 	}

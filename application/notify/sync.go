@@ -68,11 +68,13 @@ func (q *queue) load(ctx context.Context, g *group) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, e := range entries {
-		if g.isNewer(e) {
+		// Without a record, only an evaluation has the annotations.
+		isComplete := !e.IsOpen() || len(records[e.Alert].Value) > 0 || !g.evaluated.IsZero()
+		if isComplete && g.isNewer(e) {
 			q.adopt(g.alert(e.Alert), e, records[e.Alert])
 		}
 	}
-	if !g.loaded {
+	if !g.loaded && !g.evaluated.IsZero() {
 		for _, a := range g.alerts {
 			q.replay(a)
 		}

@@ -94,6 +94,13 @@ type groups struct {
 }
 
 func (g *groups) Owns(rule.Key) bool { return !g.lost.Load() }
+func (g *groups) Owned() []rule.Key {
+	if g.lost.Load() || (g.removed != nil && g.removed.Load()) {
+		return nil
+	}
+	return []rule.Key{testGroup.Key()}
+}
+
 func (g *groups) Removed(keys []rule.Key) []rule.Key {
 	return slices.DeleteFunc(keys, func(rule.Key) bool { return !g.removed.Load() })
 }

@@ -59,6 +59,8 @@ type AlertDecorator interface {
 type AlertingGroups interface {
 	// Owns reports whether this node sends the notifications of a group. A removed group has an owner too.
 	Owns(key rule.Key) bool
+	// Owned returns the groups with alerting rules that this node has and owns.
+	Owned() []rule.Key
 	// Removed returns those of the groups of which it is certain that no node has them any more.
 	Removed(keys []rule.Key) []rule.Key
 }

@@ -5,8 +5,12 @@ import (
 	"time"
 )
 
-// FiringsMax bounds the firings of one alert that wait for delivery.
-const FiringsMax = 64
+const (
+	// FiringsMax bounds the firings of one alert that wait for delivery.
+	FiringsMax = 64
+	// skewMax is how far the cluster time of another node may be ahead.
+	skewMax = 5 * time.Second
+)
 
 // Change is the start or the end of a firing. Its JSON is stored.
 type Change struct {
@@ -44,6 +48,16 @@ func (b *Backlog) Latest() time.Time {
 		return b.Progress.Fired
 	}
 	return b.Firings[len(b.Firings)-1].Start.At
+}
+
+// IsAheadOf reports whether the backlog has a change that is later than an evaluation, which is therefore stale. A
+// change in the future does not count: the clocks were set back since.
+func (b *Backlog) IsAheadOf(evaluated, now time.Time) bool {
+	changed := b.Latest()
+	if n := len(b.Firings); n > 0 && b.Firings[n-1].End != nil {
+		changed = b.Firings[n-1].End.At
+	}
+	return changed.After(evaluated) && !changed.After(now.Add(skewMax))
 }
 
 // Observe queues the changes that an observation shows, and reports whether there were any. It leaves Progress and the

@@ -1,6 +1,9 @@
 package rule
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// ResendInterval is how often Alertmanagers get the same alert.
@@ -8,6 +11,11 @@ const (
 	// resendsMissed is how many resends may be lost before an Alertmanager resolves an alert.
 	resendsMissed = 4
 )
+
+// HasAlerts reports whether g has an alerting rule.
+func (g *Group) HasAlerts() bool {
+	return slices.ContainsFunc(g.Rules, func(r Rule) bool { return r.Alert != "" })
+}
 
 // ValidUntil returns the endsAt of the alerts that fire at an evaluation, as Prometheus computes it.
 func (g *Group) ValidUntil(at time.Time) time.Time {
