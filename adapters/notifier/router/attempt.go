@@ -152,7 +152,11 @@ func (a *attempt) send(ctx context.Context, alerts []*alert.Alert) (verdict noti
 		a.log(ctx, "notification withheld", alerts)
 		return notify.Success()
 	}
-	verdict = a.integration.Notify(ctx, alerts...)
+	var redirects redirectWatch
+	verdict = a.integration.Notify(redirects.trace(ctx), alerts...)
+	if !a.config.redirects.trustsRedirects(a.receiver, a.integration) {
+		verdict = redirects.check(verdict)
+	}
 	switch {
 	case verdict.Err() == nil:
 		a.log(ctx, "notification delivered", alerts)

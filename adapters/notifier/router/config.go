@@ -41,6 +41,7 @@ type loadedConfig struct {
 	public       routing.Config
 	digest       string
 	placeholders string // describes the secrets with ${NAME}
+	redirects    redirectSettings
 	trial        bool
 	abandoned    sync.Map // an *atomic.Int64 for each integration, by its description
 }
@@ -99,6 +100,7 @@ func loadConfig(path string, externalURL *url.URL, keys SNSKeys, logger *slog.Lo
 	}
 	c := newLoadedConfig(file)
 	c.placeholders = placeholders
+	c.redirects = parseRedirectSettings(content)
 	c.public.BoundMatchers = c.boundMatchers()
 	c.templates, err = template.FromGlobs(file.Templates)
 	if err != nil {
