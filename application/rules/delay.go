@@ -13,7 +13,7 @@ import (
 // noteDelay records that an outage or a wait has delayed the next evaluation until now. A catch-up does so once a second.
 func (gr *groupRunner) noteDelay(ctx context.Context, now time.Time) error {
 	d := &gr.delay
-	if !hasAlerts(&gr.plan.group) || now.Sub(d.Until).Abs() < recheckInterval {
+	if !gr.plan.group.HasAlerts() || now.Sub(d.Until).Abs() < recheckInterval {
 		return nil
 	}
 	if wasReplaced, err := gr.wasReplaced(ctx, now); err != nil || wasReplaced {

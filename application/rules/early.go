@@ -14,6 +14,8 @@ import (
 // early is the state of early notifications, which are sent while evaluations are overdue.
 type early struct {
 	quietSince time.Duration          // monotonic: since when no notification was sent; 0 if nothing was due
+	inherited  time.Time              // the same, if a previous owner has stored it; otherwise zero
+	overdueAt  time.Time              // the first evaluation after the takeover, until it or a notification is done
 	alerts     map[string]rule.Alerts // by rule key: as last notified
 	at         time.Time              // of their evaluation; zero unless they are newer than the stored state
 	storedAt   time.Time              // of their evaluation, if at is zero
@@ -21,11 +23,18 @@ type early struct {
 }
 
 // isSent reports whether the last notification was an early one.
-func (e early) isSent() bool { return !e.at.IsZero() }
+func (e *early) isSent() bool { return !e.at.IsZero() }
+
+// endSilence forgets the silence so far. The next one begins at a monotonic time, or with 0 when an evaluation is due.
+func (e *early) endSilence(next time.Duration) {
+	e.quietSince = next
+	e.inherited = time.Time{}
+	e.overdueAt = time.Time{}
+}
 
 // supersedes reports whether a newer state than that of the given time was notified. One from the future does not
 // count: the clocks were set back since.
-func (e early) supersedes(at, now time.Time) bool {
+func (e *early) supersedes(at, now time.Time) bool {
 	return e.at.After(at) && !e.at.After(now.Add(aheadMax))
 }
 
@@ -76,22 +85,40 @@ func (gr *groupRunner) restoreSent(ctx context.Context, s *State, now time.Time)
 	if !sent.After(s.last) {
 		return e.reconcile(s, sent), nil
 	}
-	var indexes []int
-	for i, key := range gr.plan.keys {
-		if len(e.alerts[key]) > 0 {
-			indexes = append(indexes, i)
-		}
-	}
-	gr.reevaluate(ctx, gr.plan, indexes, func(ctx context.Context, i int) error {
-		return gr.restoreAnnotations(ctx, gr.plan, i, e.alerts[gr.plan.keys[i]], sent)
-	})
+	gr.annotateSent(ctx, &e, s)
 	gr.early = e
 	return s, nil
 }
 
+// annotateSent restores the annotations of an early notification. A group that is behind may be overloaded, and must not
+// spend its time on takeovers. So only the alerts that differ from those of s cost a query.
+func (gr *groupRunner) annotateSent(ctx context.Context, e *early, s *State) {
+	var indexes []int
+	lacking := make([]rule.Alerts, len(gr.plan.keys))
+	for i, key := range gr.plan.keys {
+		lacking[i] = rule.Alerts{}
+		for id, a := range e.alerts[key] {
+			if stored, isStored := s.alerts[key][id]; isStored && stored.State == a.State {
+				a.Annotations = stored.Annotations
+				a.Value = stored.Value
+				e.alerts[key][id] = a
+			} else {
+				lacking[i][id] = a
+			}
+		}
+		if len(lacking[i]) > 0 {
+			indexes = append(indexes, i)
+		}
+	}
+	gr.reevaluate(ctx, gr.plan, indexes, func(ctx context.Context, i int) error {
+		defer maps.Copy(e.alerts[gr.plan.keys[i]], lacking[i])
+		return gr.restoreAnnotations(ctx, gr.plan, i, lacking[i], e.at)
+	})
+}
+
 // reconcile returns a copy of s in which alerts that were firing by the given time have the FiredAt of their early
 // notification. With another FiredAt, receivers would take them for new alerts.
-func (e early) reconcile(s *State, by time.Time) *State {
+func (e *early) reconcile(s *State, by time.Time) *State {
 	settled := *s
 	settled.alerts = maps.Clone(s.alerts)
 	for key, alerts := range s.alerts {
@@ -109,7 +136,7 @@ func (e early) reconcile(s *State, by time.Time) *State {
 
 // carryOver returns a copy of s that agrees with what receivers were told, for the evaluation that reaches the last
 // early notification. An alert that was pending again would look resolved, and one that still fired would page again.
-func (e early) carryOver(s *State) *State {
+func (e *early) carryOver(s *State) *State {
 	merged := *s
 	merged.alerts = map[string]rule.Alerts{}
 	maps.Copy(merged.alerts, s.alerts)

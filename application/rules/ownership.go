@@ -16,7 +16,7 @@ func AlertingTask(shards shard.Map, k rule.Key) (ownership.Task, bool) {
 }
 
 func kindOf(g *rule.Group) ownership.Kind {
-	if hasAlerts(g) {
+	if g.HasAlerts() {
 		return ownership.AlertingGroup
 	}
 	return ownership.RecordingGroup

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -13,109 +12,40 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/write"
 )
 
-const (
-	// revisionRetry is the pause after a revision has failed, unless the next evaluation comes first.
-	revisionRetry = 10 * time.Second
-	// revisionAgeMax is how long after its evaluation a revision is given up. It bounds the queue.
-	revisionAgeMax = 15 * time.Minute
-)
+// revisionRetry is the pause after a revision has failed, unless the next evaluation comes first.
+const revisionRetry = 10 * time.Second
 
-// revision is an evaluation whose recording rules are repeated once its late samples have arrived.
-type revision struct {
-	at time.Time
-	// first has the series that each rule wrote, by its key. It is nil if another owner did the evaluation.
-	first   map[string]seriesSet
-	revised map[string]bool // by rule key
-	written seriesSet
-}
-
-// revisions are those that the owner of a group has yet to do.
-type revisions struct {
-	queue     []*revision // oldest first
-	inherited time.Time   // the last evaluation before the takeover, until those up to it are queued
-	retryAt   time.Time
-}
-
-// queueRevision queues a finished evaluation, unless it began so late that it has seen all samples.
-func (gr *groupRunner) queueRevision(done *evaluation) {
-	p := gr.currentRevisionPlan()
-	began := gr.config.Clock.Now().Add(done.began - gr.config.Clock.Monotonic())
-	if len(p.rules) == 0 || !began.Before(done.after.last.Add(p.delay)) {
-		return
-	}
-	r := &revision{at: done.after.last, first: map[string]seriesSet{}}
-	for _, i := range p.rules {
-		r.first[gr.plan.keys[i]] = done.after.series[gr.plan.keys[i]]
-	}
-	gr.revisions.queue = append(gr.revisions.queue, r)
-	gr.dropOldRevisions()
-}
-
-// dropOldRevisions gives up the revisions that have failed, or found no time, for revisionAgeMax.
-func (gr *groupRunner) dropOldRevisions() {
-	oldest := gr.config.Clock.Now().Add(-revisionAgeMax)
-	for q := &gr.revisions; len(q.queue) > 0 && q.queue[0].at.Before(oldest); q.queue = q.queue[1:] {
-		gr.config.Observer.TaskFailed("count late samples in the rule group "+gr.key.String(),
-			fmt.Errorf("the results of %s were not revised in time; backfill them", q.queue[0].at.Format(time.RFC3339)))
-	}
-}
-
-// revise does the oldest revision if it is due, in the time until the next evaluation. It reports whether it has tried.
+// revise does the oldest revision that is due, in the time until the next evaluation. It reports whether it has tried.
 func (gr *groupRunner) revise(ctx context.Context) (tried bool) {
 	q, p, now := &gr.revisions, gr.currentRevisionPlan(), gr.config.Clock.Now()
-	if len(p.rules) == 0 {
-		*q = revisions{}
-	}
-	gr.dropOldRevisions()
-	isDue := len(q.queue) > 0 && !now.Before(q.queue[0].at.Add(p.delay))
-	if (!isDue && q.inherited.IsZero()) || now.Before(q.retryAt) {
+	i := slices.IndexFunc(q.queue, func(r *revision) bool { return !now.Before(r.due) })
+	if i < 0 || now.Before(q.retryAt) {
 		return false
 	}
-	next := gr.plan.group.Next(gr.state.last)
+	r, next := q.queue[i], gr.plan.group.Next(gr.state.last)
 	ctx, cancel := context.WithTimeout(ctx, next.Sub(now))
 	defer cancel()
-	var err error
-	if !q.inherited.IsZero() {
-		err = gr.inheritRevisions(ctx, p, now)
-	} else if err = gr.reviseRules(ctx, p, q.queue[0]); err == nil {
-		q.queue = q.queue[1:]
+	if r.began.IsZero() {
+		r.began = now
+		r.revised = map[string]bool{}
+		r.written = seriesSet{}
 	}
-	if err != nil {
+	if err := gr.reviseRules(ctx, p, r); err != nil {
 		q.retryAt = slices.MinFunc([]time.Time{next, gr.config.Clock.Now().Add(revisionRetry)}, time.Time.Compare)
+	} else if again := p.dueAfter(r.began, r.at, gr.detector.Outage()); again.IsZero() {
+		q.queue = slices.Delete(q.queue, i, i+1)
+	} else {
+		*r = revision{at: r.at, due: again, stored: r.stored, isPartial: r.isPartial}
 	}
 	return true
 }
 
-// inheritRevisions queues the evaluations that the previous owner may not have revised.
-func (gr *groupRunner) inheritRevisions(ctx context.Context, p *revisionPlan, now time.Time) error {
-	q := &gr.revisions
-	from := q.inherited.Add(-max(0, p.delay) - revisionRetry)
-	var found []*revision
-	err := gr.read(ctx, tagsOf(gr.key), rule.JournalName, false,
-		metric.Timestamp(from.UnixMicro()), metric.Timestamp(q.inherited.UnixMicro()), func(s rawdata.Series) {
-			for _, micros := range s.Run().Times {
-				if at := time.UnixMicro(micros).
-					UTC(); gr.plan.group.Slot(at).Equal(at) &&
-					now.Sub(at) < revisionAgeMax {
-					found = append(found, &revision{at: at})
-				}
-			}
-		})
-	if err == nil {
-		q.queue, q.inherited = append(found, q.queue...), time.Time{}
-	}
-	return err
-}
-
-// reviseRules does what is left of a revision. A rule with a permanent error keeps its first results.
+// reviseRules does what is left of a revision. A rule with a permanent error keeps its results.
 func (gr *groupRunner) reviseRules(ctx context.Context, p *revisionPlan, r *revision) error {
-	if r.revised == nil {
-		r.revised, r.written = map[string]bool{}, seriesSet{}
-	}
 	for _, i := range p.rules {
 		key := gr.plan.keys[i]
-		_, wasEvaluated := r.first[key]
-		if r.revised[key] || (r.first != nil && !wasEvaluated) || gr.state.suspended[key] != nil {
+		_, wasEvaluated := r.stored[key]
+		if r.revised[key] || (!r.isPartial && !wasEvaluated) || gr.state.suspended[key] != nil {
 			continue
 		}
 		if err := gr.reviseRule(ctx, r, i); classOf(err) != classFinal || (err != nil && ctx.Err() != nil) {
@@ -140,15 +70,16 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 	if err := v.findImported(ctx, i); err != nil {
 		return err
 	}
-	at, added := r.at.Add(-g.QueryOffset), seriesSet{}
+	at, results, added := r.at.Add(-g.QueryOffset), seriesSet{}, seriesSet{}
 	for _, sample := range o.samples {
 		name := sample.Series.Key()
 		r.written[name] = sample.Series
+		results[name] = sample.Series
 		if v.imported[name] {
 			continue
 		}
 		v.observe(i, sample, at)
-		if _, isKnown := r.first[key][name]; !isKnown {
+		if _, isKnown := r.stored[key][name]; !isKnown {
 			added[name] = sample.Series
 		}
 	}
@@ -158,11 +89,15 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 	if err := v.store(ctx); err != nil {
 		return err
 	}
-	withdrawn := maps.Clone(r.first[key])
+	withdrawn := maps.Clone(r.stored[key])
 	maps.DeleteFunc(withdrawn, func(name string, _ metric.Series) bool { _, is := r.written[name]; return is })
 	v.writeRule = write.Overwrite
 	v.observeStale(i, withdrawn, at)
-	return v.store(ctx)
+	if err := v.store(ctx); err != nil {
+		return err
+	}
+	r.stored[key] = results
+	return nil
 }
 
 // endAdded ends the series that a revision of the rule with index i has added, unless the next evaluation continues

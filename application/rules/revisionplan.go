@@ -4,12 +4,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/domain/alerting/hold"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
 )
 
 const (
-	// deliveryMax is how long after their timestamps a recording rule still counts samples that it sees only once.
+	// deliveryMax is how long after their timestamps a recording rule that is revised still counts samples.
 	deliveryMax = time.Minute
+	// totalRangeMax is the longest range of a sum or count that is revised, unless the interval is longer. Longer ones
+	// cost more, and lack less than 2 % of their range.
+	totalRangeMax = time.Hour
 	// sourceLag is how much later a group is revised for each other group whose revised results it reads.
 	sourceLag = 5 * time.Second
 )
@@ -18,9 +22,26 @@ const (
 type revisionPlan struct {
 	rules    []int           // ascending indexes
 	delay    time.Duration   // after the timestamp of an evaluation
+	lag      time.Duration   // the part of it that is for other groups
 	of       *plan           // for which it was made
 	outdated <-chan struct{} // closed once the groups have changed
 }
+
+// dueAfter returns when the evaluation at a time is to be revised, given that its rules last ran at another. It returns
+// zero if they have seen all samples. Those that an outage has kept back arrive by its deadline.
+func (p *revisionPlan) dueAfter(ran, at time.Time, o hold.Outage) time.Time {
+	due, afterOutage := at.Add(p.delay), o.Deadline().Add(p.lag)
+	switch {
+	case ran.Before(due):
+		return due
+	case ran.Before(afterOutage) && due.After(o.From):
+		return afterOutage
+	}
+	return time.Time{}
+}
+
+// window returns how much older than the last evaluation the pending revisions are, while the group keeps up.
+func (p *revisionPlan) window() time.Duration { return max(0, p.delay) + revisionRetry }
 
 // currentRevisionPlan returns the plan, and makes it again if any group has changed.
 func (gr *groupRunner) currentRevisionPlan() *revisionPlan {
@@ -58,7 +79,8 @@ func (gr *groupRunner) planRevisions() revisionPlan {
 			}
 		}
 	}
-	p.delay = deliveryMax - own.QueryOffset + time.Duration(len(awaited))*sourceLag
+	p.lag = time.Duration(len(awaited)) * sourceLag
+	p.delay = deliveryMax - own.QueryOffset + p.lag
 	return p
 }
 
@@ -66,10 +88,14 @@ func (g *graph) dependsOnLateSamples(ref ruleRef) bool {
 	return g.missesLateSamples(ref) || slices.ContainsFunc(g.sourcesOf(ref), g.missesLateSamples)
 }
 
-// missesLateSamples reports whether a recording rule sees each sample in one evaluation at most, and possibly before
-// the sample has arrived.
+// missesLateSamples reports whether a recording rule adds up samples that may not have arrived, or may see a sample in
+// no evaluation at all.
 func (g *graph) missesLateSamples(ref ruleRef) bool {
 	return ref.group.Rules[ref.index].Record != "" && slices.ContainsFunc(g.inputsOf(ref), func(in rule.Input) bool {
-		return in.Range > 0 && in.Range <= ref.group.Interval && ref.group.QueryOffset+in.Offset < deliveryMax
+		rangeMax := max(ref.group.Interval, deliveryMax)
+		if in.IsTotal {
+			rangeMax = max(rangeMax, totalRangeMax)
+		}
+		return in.Range > 0 && in.Range <= rangeMax && ref.group.QueryOffset+in.Offset < deliveryMax
 	})
 }

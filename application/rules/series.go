@@ -34,6 +34,8 @@ const (
 	delayTag = "__delay__"
 	// aheadTag replaces groupTag in the record of the rules that are ahead of the journal.
 	aheadTag = "__ahead__"
+	// timersTag replaces groupTag in the record of the timers that the next owner continues.
+	timersTag = "__timers__"
 )
 
 // newSeries returns the series of a metric with labels. Labels with an empty value are omitted.
@@ -78,6 +80,11 @@ func delayTagsOf(k rule.Key) []metric.Tag {
 // aheadTagsOf is tagsOf for the record of the rules that are ahead of the journal.
 func aheadTagsOf(k rule.Key) []metric.Tag {
 	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: aheadTag, Value: k.Name}}
+}
+
+// timersTagsOf is tagsOf for the record of the timers that the next owner continues.
+func timersTagsOf(k rule.Key) []metric.Tag {
+	return []metric.Tag{{Key: fileTag, Value: k.File}, {Key: timersTag, Value: k.Name}}
 }
 
 // journalOf returns the series that records a group's evaluations.

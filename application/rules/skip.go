@@ -30,7 +30,7 @@ func (gr *groupRunner) due(now time.Time) time.Time {
 	next := g.Next(gr.state.last)
 	first := oldestDue(g, gr.state.last, now)
 	lagMax := slowMax
-	if hasAlerts(g) {
+	if g.HasAlerts() {
 		lagMax = quietMax
 	}
 	if gr.isSlow() && now.Sub(next) > lagMax {

@@ -81,6 +81,9 @@ func (gr *groupRunner) observe(ctx context.Context) (o phase.Observation, err er
 	if err := gr.watchOutage(ctx); err != nil {
 		return o, err
 	}
+	if err := gr.updateRevisions(ctx); err != nil {
+		return o, err
+	}
 	o.Due = gr.plan.group.Next(gr.state.last)
 	o.Outage = gr.detector.Outage()
 	o.IsUnnotified = gr.unnotified != nil
@@ -101,10 +104,7 @@ func (gr *groupRunner) act(ctx context.Context, a phase.Action, o phase.Observat
 	case phase.TakeOver:
 		return gr.takeOver(ctx, gr.config.Clock.Now())
 	case phase.Announce:
-		// The next evaluation may be far off. The router also needs to know that there are no alerts.
-		if gr.state.alerts != nil {
-			gr.unnotified = &evaluation{plan: gr.plan, after: gr.state}
-		}
+		gr.announce(ctx)
 	case phase.Notify:
 		return gr.notify(ctx)
 	case phase.Discard:
@@ -143,16 +143,18 @@ func (gr *groupRunner) evaluate(ctx context.Context, now time.Time) error {
 		gr.retried = false
 	}
 	gr.current.outage = gr.detector.Outage()
-	if err := gr.current.run(ctx); err != nil {
+	err := gr.current.storeResults(ctx)
+	if err == nil {
+		err = gr.current.journal(ctx, gr.timersOf(gr.current)...)
+	}
+	if err != nil {
 		gr.retried = gr.retried || ctx.Err() == nil // A long evaluation takes several steps.
 		return err
 	}
 	done := gr.current
 	gr.state, gr.current, gr.unnotified = done.after, nil, done
-	if !gr.retried {
-		took := gr.config.Clock.Monotonic() - done.began + done.ahead.tookAt(done.after.last)
-		gr.pace += (min(took, 2*done.plan.group.Interval) - gr.pace) / paceLength
-	}
+	gr.pace = gr.paceAfter(done)
+	gr.early.overdueAt = time.Time{}
 	gr.turnDelay = 0
 	gr.queueRevision(done)
 	gr.publish(done)

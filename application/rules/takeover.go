@@ -16,12 +16,12 @@ import (
 
 // takeOver reads the state with which this node takes the group over.
 func (gr *groupRunner) takeOver(ctx context.Context, now time.Time) error {
+	gr.takenAt = gr.config.Clock.Monotonic()
 	state, err := gr.restore(ctx, now)
 	if err != nil {
 		return err
 	}
 	gr.state = state
-	gr.revisions.inherited = state.last
 	gr.laneDelays = map[string]hold.Delay{}
 	gr.detector.TakeOver(gr.savedOutage, state.last, gr.config.Clock.Now(), gr.config.Clock.Monotonic()-gr.began)
 	gr.publish(nil)
@@ -49,13 +49,15 @@ func (gr *groupRunner) restore(ctx context.Context, now time.Time) (*State, erro
 	if err := gr.restoreOutage(ctx, last, now); err != nil {
 		return nil, err
 	}
-	if !hasAlerts(&gr.plan.group) {
-		return state, nil
+	if gr.plan.group.HasAlerts() {
+		if err := gr.restoreDelay(ctx, last, now); err != nil {
+			return nil, err
+		}
+		if state, err = gr.restoreSent(ctx, state, now); err != nil {
+			return nil, err
+		}
 	}
-	if err := gr.restoreDelay(ctx, last, now); err != nil {
-		return nil, err
-	}
-	return gr.restoreSent(ctx, state, now)
+	return state, gr.restoreTimers(ctx, state)
 }
 
 // lastEvaluation returns the timestamp of a group's last evaluation on any node, or the zero time. It ignores those

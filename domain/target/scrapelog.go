@@ -61,6 +61,9 @@ type Gap struct {
 	Interval time.Duration
 }
 
+// Covers reports whether a time is in the gap.
+func (g Gap) Covers(at time.Time) bool { return !at.Before(g.From) && at.Before(g.Until) }
+
 // Gaps returns the gaps in a target's log entries, which are in ascending order, as they are known now.
 func Gaps(log []LogEntry, now time.Time) (gaps []Gap) {
 	var next Gap // if no further scrape is stored; its Interval is 0 if none is expected

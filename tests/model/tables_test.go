@@ -87,6 +87,7 @@ var operations = []row{
 	{name: "rules-set", weight: 4, needs: "rules", do: (*world).setRules, essential: true},
 	{name: "rules-remove", weight: 1.5, needs: "rules", do: (*world).removeRules},
 	{name: "rules-restore", weight: 3, needs: "rules", do: (*world).restoreRules},
+	{name: "recorded-late", weight: 0.3, needs: "rules", do: (*world).reviseSum},
 	{name: "alert-raise", weight: 3, needs: "rules", do: (*world).raise, essential: true},
 	{name: "alert-clear", weight: 2, needs: "rules", do: (*world).clearAlert},
 	{name: "silence-set", weight: 1, needs: "rules", do: (*world).setSilence},

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
+	"github.com/raftmetrics/raftmetrics/tests/support/senders"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
@@ -142,5 +143,111 @@ func TestRevisionWithdrawsAResult(t *testing.T) {
 		if revised := s.valueAt("sum(shop:idle)", at); first != 1 || revised != -1 {
 			t.Errorf("%v and then %v, want 1 and then none", first, revised)
 		}
+	})
+}
+
+// steadyOrders returns an order of one cent for each second of a period, in batches. A batch that falls into the outage
+// arrives with the first one that is at least a backoff after it.
+func steadyOrders(from, until time.Time, batch time.Duration, o senders.Outage, backoff time.Duration) (orders []order) {
+	for at := from; at.Before(until); at = at.Add(time.Second) {
+		arrives := at.Truncate(batch).Add(batch)
+		for !arrives.Before(o.From) && arrives.Before(o.Until.Add(backoff)) {
+			arrives = arrives.Add(batch)
+		}
+		orders = append(orders, order{"a", at, arrives, 1})
+	}
+	return orders
+}
+
+// wantTotals expects that each result of a group's first rule in a period counts one order for each second of a range.
+func (s *site) wantTotals(g rule.Group, length time.Duration, from, until time.Time) {
+	s.t.Helper()
+	for at := g.Next(from); at.Before(until); at = at.Add(g.Interval) {
+		if got := s.valueAt(g.Rules[0].Record, at); got != length.Seconds() {
+			s.t.Fatalf("%s, every %v: %v after %v, want %v",
+				g.Rules[0].Expression, g.Interval, got, at.Sub(from), length.Seconds())
+		}
+	}
+}
+
+func totalGroup(interval time.Duration, function string, length time.Duration) rule.Group {
+	return rule.Group{File: "f", Name: "g", Interval: interval, Rules: []rule.Rule{
+		{Record: "total", Expression: fmt.Sprintf("sum(%s(orders[%ds]))", function, int(length.Seconds()))},
+	}}
+}
+
+func TestOverlappingRangesCountLateBatches(t *testing.T) {
+	t.Parallel()
+	f := func(interval time.Duration, function string, length time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			g, from := totalGroup(interval, function, length), time.Now()
+			until := from.Add(3 * time.Minute)
+			s := newSite(t, g)
+			s.elect("a")
+			s.start("a")
+			for _, o := range steadyOrders(from.Add(-length), until, 55*time.Second, senders.Outage{}, 0) {
+				s.deliver(o)
+			}
+			s.runUntil(until.Add(70 * time.Second))
+			s.wantTotals(g, length, from, until)
+		})
+	}
+	f(5*time.Second, "sum_over_time", 20*time.Second)
+	f(15*time.Second, "count_over_time", 2*time.Minute)
+	f(time.Minute, "sum_over_time", time.Hour)
+}
+
+// TestRevisionsCountTheBacklogOfAnOutage has an outage between an evaluation and the next batch. The shop returns
+// within two minutes. The group has a new owner after the outage, and another one just before the deadline.
+func TestRevisionsCountTheBacklogOfAnOutage(t *testing.T) {
+	t.Parallel()
+	for _, interval := range []time.Duration{15 * time.Second, 5 * time.Minute} {
+		for _, length := range []time.Duration{8 * time.Second, 20 * time.Minute} {
+			synctest.Test(t, func(t *testing.T) {
+				g := totalGroup(interval, "sum_over_time", interval)
+				last := g.Next(time.Now().Add(2 * interval))
+				outage := senders.Outage{From: last.Add(time.Second), Until: last.Add(time.Second + length)}
+				from, until := time.Now(), outage.Until.Add(3*time.Minute)
+				s := newSite(t, g)
+				s.elect("a")
+				s.start("a")
+				s.start("b")
+				time.AfterFunc(time.Until(outage.From), func() { s.elect("") })
+				time.AfterFunc(time.Until(outage.Until), func() { s.elect("b") })
+				time.AfterFunc(time.Until(outage.Until.Add(115*time.Second)), func() { s.elect("a") })
+				for _, o := range steadyOrders(from, until, 50*time.Second, outage, 65*time.Second) {
+					s.deliver(o)
+				}
+				s.runUntil(until.Add(70 * time.Second))
+				s.wantTotals(g, interval, from.Add(interval), until)
+			})
+		}
+	}
+}
+
+// TestNewOwnerInheritsRevisions has an owner that finds no time for revisions for five minutes.
+func TestNewOwnerInheritsRevisions(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 15 * time.Second
+		g := totalGroup(interval, "sum_over_time", interval)
+		s := newSite(t, g)
+		s.catchUpTime = map[string]time.Duration{g.Rules[0].Expression: time.Hour}
+		time.Sleep(time.Until(g.Next(time.Now())))
+		from := time.Now()
+		until := from.Add(5 * time.Minute)
+		s.elect("a")
+		stop := s.start("a")
+		for _, o := range steadyOrders(from, until, 50*time.Second, senders.Outage{}, 0) {
+			s.deliver(o)
+		}
+		stop()
+		s.catchUpTime = nil
+		s.start("b")
+		s.runUntil(time.Now().Add(2 * time.Second))
+		s.elect("b")
+		s.runUntil(until.Add(2 * time.Minute))
+		s.wantTotals(g, interval, from.Add(interval), until)
 	})
 }

@@ -1,6 +1,7 @@
 package ruleengine
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 
@@ -16,27 +17,37 @@ import (
 // gapTolerant are the functions whose result is correct if their range has samples on both sides of a gap.
 var gapTolerant = []string{"rate", "irate", "increase", "delta", "idelta", "deriv", "predict_linear", "last_over_time"}
 
+// totals are the functions whose result lacks each sample that is missing.
+var totals = []string{"sum_over_time", "count_over_time", "aggregate"}
+
+// fallbacks are the functions that have a result without any sample.
+var fallbacks = []string{"vector", "scalar", "absent", "absent_over_time"}
+
 // Inputs implements outbound.RuleEngine.
 func (e *Engine) Inputs(r *rule.Rule) (inputs []rule.Input) {
 	expression, err := e.parser.ParseExpr(r.Expression)
 	if err != nil {
 		return nil
 	}
-	checksAge := false
+	checksAge, hasFallback, isComplete := false, false, true
 	parser.Inspect(expression, func(node parser.Node, path []parser.Node) error {
 		if selector, is := node.(*parser.VectorSelector); is {
-			if in, ok := inputOf(selector, path); ok {
+			in, ok := e.inputOf(selector, path)
+			if ok {
 				inputs = append(inputs, in)
 			}
+			isComplete = isComplete && ok
 		}
-		if call, is := node.(*parser.Call); is && call.Func.Name == "time" {
-			checksAge = true
+		if call, is := node.(*parser.Call); is {
+			checksAge = checksAge || call.Func.Name == "time"
+			hasFallback = hasFallback || slices.Contains(fallbacks, call.Func.Name)
 		}
 		return nil
 	})
 	isMonotonic := promql.IsMonotonic(expression)
 	for i := range inputs {
 		inputs[i].Monotonic = isMonotonic
+		inputs[i].HasFallback = hasFallback && isComplete
 		inputs[i].Exceeds = exceeds(expression)
 		inputs[i].DetectsAbsence = inputs[i].InAbsent || checksAge
 	}
@@ -55,12 +66,13 @@ func exceeds(expression parser.Expr) bool {
 }
 
 // inputOf returns the input of a selector. path has its ancestors, outermost first.
-func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input, ok bool) {
+func (e *Engine) inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input, ok bool) {
 	if selector.Timestamp != nil || selector.StartOrEnd != 0 {
 		return in, false
 	}
 	in.Selector = selector.String()
 	in.Offset = selector.OriginalOffset
+	in.Lookback = cmp.Or(e.config.Lookback, lookbackDefault)
 	inSubquery := false
 	for i, ancestor := range path {
 		switch n := ancestor.(type) {
@@ -71,8 +83,10 @@ func inputOf(selector *parser.VectorSelector, path []parser.Node) (in rule.Input
 			in.Range, in.Offset, inSubquery = in.Range+n.Range, in.Offset+n.OriginalOffset, true
 		case *parser.Call:
 			in.InAbsent = in.InAbsent || n.Func.Name == "absent" || n.Func.Name == "absent_over_time"
+			in.IsTotal = in.IsTotal || slices.Contains(totals, n.Func.Name)
 		case *parser.MatrixSelector:
 			in.Range += n.Range
+			in.Lookback = 0
 			call, isCall := path[max(i-1, 0)].(*parser.Call)
 			in.SpansGaps = isCall && !inSubquery && slices.Contains(gapTolerant, call.Func.Name)
 		}

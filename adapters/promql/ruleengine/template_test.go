@@ -169,6 +169,23 @@ func TestInputs(t *testing.T) {
 	f(`max_over_time(rate({__name__=~"a.*"}[1m])[10m:] offset 2m)`, " 11m0s 2m0s spans=false selects=true")
 }
 
+func TestTotalsAndFallbacks(t *testing.T) {
+	f := func(expression string, isTotal, hasFallback bool) {
+		t.Helper()
+		if in := newEngine(nil).Inputs(&rule.Rule{Expression: expression})[0]; in.IsTotal != isTotal ||
+			in.HasFallback != hasFallback {
+			t.Errorf("%s: IsTotal=%v, HasFallback=%v, want %v and %v",
+				expression, in.IsTotal, in.HasFallback, isTotal, hasFallback)
+		}
+	}
+	f(`sum(rate(a[5m]))`, false, false)
+	f(`sum(sum_over_time(a[5m])) or vector(0)`, true, true)
+	f(`count_over_time((a > 1)[5m:])`, true, false)
+	f(`aggregate(a[5m], "count")`, true, false)
+	f(`absent(a)`, false, true)
+	f(`a or b @ 5 or vector(0)`, false, false)
+}
+
 func TestInputsThatDetectAbsence(t *testing.T) {
 	for expression, want := range map[string]bool{
 		`absent(a)`: true, `absent_over_time(a[1m])`: true, `time() - max(a) > 60`: true, `rate(a[1m]) > 1`: false,

@@ -39,6 +39,11 @@ func (d Downtime) Extend(last, now time.Time) Downtime {
 	return Downtime(Period(d).extend(cmp.Or(last, now), now, openGapGrace))
 }
 
+// Affects reports whether targets may have been without scrapes at a time, because of the downtime.
+func (d Downtime) Affects(at time.Time) bool {
+	return at.After(d.From) && at.Sub(d.Until) <= openGapGrace
+}
+
 // End returns when an open gap ends, unless its target is scraped again before.
 func (d Downtime) End(gap target.Gap) time.Time {
 	grace := 2*gap.Interval + openGapGrace

@@ -25,6 +25,8 @@ type Input struct {
 	Tags     metric.Matchers
 	Range    time.Duration // 0 for an instant selector
 	Offset   time.Duration
+	// Lookback is how long before its range a sample still counts, because the selector is an instant one.
+	Lookback time.Duration
 	// Delay is how much later the rule may see the samples, because it reads them through recording rules.
 	Delay time.Duration
 	// SpansGaps is set for functions such as rate, whose result is right if the range has samples on both sides of a
@@ -37,6 +39,11 @@ type Input struct {
 	Monotonic bool
 	// Exceeds is set if the rule looks for a value above a threshold, as in avg(x) > 1.
 	Exceeds bool
+	// IsTotal is set below the functions whose result lacks each sample that is missing, such as sum_over_time.
+	IsTotal bool
+	// HasFallback is set if the rule may have a result although all of its inputs are empty, as in x or vector(0), and
+	// has no selector besides its inputs.
+	HasFallback bool
 }
 
 // Through converts inner, an input of the recording rule that writes in at the given interval, into an input of the
