@@ -62,9 +62,11 @@ func TestOwnDowntimeIsNotRecorded(t *testing.T) {
 					t.Errorf("%+v: %s is %v in the outage, want %v", d, c.expression, got, c.during)
 				}
 			}
-			if lowest, last := s.valueAt("min_over_time(available[1h])", end), s.valueAt("copied", end); lowest != 1 ||
-				last != 1 {
-				t.Errorf("%+v: the availability is %v at its lowest and %v at the end, want 1", d, lowest, last)
+			for at := g.Next(from.Add(-time.Minute)); at.Before(end); at = at.Add(g.Interval) {
+				got := s.valueAt("available", at)
+				if isBack := at.Sub(until) > time.Minute; got == 0 || (isBack && got != 1) {
+					t.Errorf("%+v: the availability is %v, %v after the outage began", d, got, at.Sub(from))
+				}
 			}
 		})
 	}

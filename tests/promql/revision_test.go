@@ -148,7 +148,12 @@ func TestRevisionWithdrawsAResult(t *testing.T) {
 
 // steadyOrders returns an order of one cent for each second of a period, in batches. A batch that falls into the outage
 // arrives with the first one that is at least a backoff after it.
-func steadyOrders(from, until time.Time, batch time.Duration, o senders.Outage, backoff time.Duration) (orders []order) {
+func steadyOrders(
+	from, until time.Time,
+	batch time.Duration,
+	o senders.Outage,
+	backoff time.Duration,
+) (orders []order) {
 	for at := from; at.Before(until); at = at.Add(time.Second) {
 		arrives := at.Truncate(batch).Add(batch)
 		for !arrives.Before(o.From) && arrives.Before(o.Until.Add(backoff)) {
