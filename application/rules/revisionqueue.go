@@ -67,7 +67,8 @@ func (gr *groupRunner) updateRevisions(ctx context.Context) error {
 	}
 	if o := gr.detector.Outage(); o != q.outage && now.Before(o.Deadline()) {
 		q.outage = o
-		if from := o.From.Add(-max(0, p.delay)); q.missingFrom.IsZero() || from.Before(q.missingFrom) {
+		from := o.From.Add(time.Microsecond - p.delay) // Earlier ones were due before the outage.
+		if q.missingFrom.IsZero() || from.Before(q.missingFrom) {
 			q.missingFrom = from
 		}
 	}
