@@ -169,7 +169,13 @@ func runArchiveVerify(ctx context.Context, s *session) error {
 	}
 	p.End()
 	if damaged > 0 {
-		return fault.Newf(fault.Corrupt, "archive_damaged", "damaged: %d of %s", damaged, show.PluralOf(days, "day", "days"))
+		return fault.Newf(
+			fault.Corrupt,
+			"archive_damaged",
+			"damaged: %d of %s",
+			damaged,
+			show.PluralOf(days, "day", "days"),
+		)
 	}
 	return s.outf("verified %s: all objects match their checksums", show.PluralOf(days, "day", "days"))
 }
