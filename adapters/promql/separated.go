@@ -16,15 +16,70 @@ import (
 // errSeparated ends an execution that matches rates, once it finds a series with sender.StartLabel.
 var errSeparated = errors.New("the query reads separated senders")
 
-// matchedRates returns the rates that an expression matches with each other.
+// matchedRates returns the rates that an expression matches with each other, unless it needs them for each process.
 func matchedRates(e parser.Expr) (rates []*parser.Expr) {
-	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
+	parser.Inspect(e, func(n parser.Node, path []parser.Node) error {
 		if b, ok := n.(*parser.BinaryExpr); ok && b.VectorMatching != nil {
-			rates = append(rates, ratesOfOperands(b)...)
+			if found := ratesOfOperands(b); found != nil && !needsEachProcess(b, path) {
+				rates = append(rates, found...)
+			}
 		}
 		return nil
 	})
 	return rates
+}
+
+// needsEachProcess reports whether the expressions around a node would get a wrong result, or none, if the node summed
+// over sender.StartLabel. path leads to the node.
+func needsEachProcess(node parser.Node, path []parser.Node) bool {
+	for _, outer := range slices.Backward(path) {
+		switch outer := outer.(type) {
+		case *parser.BinaryExpr:
+			other := outer.LHS
+			if parser.Node(other) == node {
+				other = outer.RHS
+			}
+			matchesByStart := outer.VectorMatching != nil && !outer.VectorMatching.On && outer.Op != parser.LOR
+			if matchesByStart && ratesOfOperands(outer) == nil && mayHaveStartLabel(other) {
+				return true
+			}
+		case *parser.AggregateExpr:
+			// The quotient of all processes lies among theirs, but their sum exceeds the largest one.
+			if outer.Op != parser.SUM && !hasQuotient(outer.Expr) {
+				return true
+			}
+		}
+		if dropsStartLabel(outer) {
+			return false
+		}
+		node = outer
+	}
+	return false
+}
+
+func dropsStartLabel(n parser.Node) bool {
+	a, ok := n.(*parser.AggregateExpr)
+	selecting := []parser.ItemType{parser.TOPK, parser.BOTTOMK, parser.LIMITK, parser.LIMIT_RATIO}
+	return ok && !a.Without && !slices.Contains(selecting, a.Op)
+}
+
+func mayHaveStartLabel(e parser.Expr) (found bool) {
+	parser.Inspect(e, func(n parser.Node, path []parser.Node) error {
+		_, isSelector := n.(*parser.VectorSelector)
+		found = found || (isSelector && !slices.ContainsFunc(path, dropsStartLabel))
+		return nil
+	})
+	return found
+}
+
+// hasQuotient reports whether an expression divides or compares two vectors.
+func hasQuotient(e parser.Expr) (found bool) {
+	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
+		b, ok := n.(*parser.BinaryExpr)
+		found = found || (ok && b.VectorMatching != nil && (b.Op == parser.DIV || b.Op.IsComparisonOperator()))
+		return nil
+	})
+	return found
 }
 
 // ratesOf returns the rates that make up all vectors of an expression, or nil if it has another vector.

@@ -19,7 +19,7 @@ func (s *Server) ObserveSenders(
 			Series: p.GetSeries(), Attributes: p.GetAttributes(), StartNanos: p.GetStartNanos(),
 			At: metric.Timestamp(p.GetAt()), Value: p.GetValue(), Applied: sender.Separation(p.GetApplied()),
 			HasID: p.GetHasId(), IsProcess: p.GetIsProcess(), IsCounter: p.GetIsCounter(),
-			ProcessID: p.GetProcessId(),
+			ProcessID: p.GetProcessId(), ProcessStartNanos: p.GetProcessStartNanos(),
 		}
 	}
 	verdicts, err := s.local.ObserveSenders(ctx, probes)
@@ -42,7 +42,7 @@ func (c *Client) ObserveSenders(ctx context.Context, probes []sender.Probe) ([]s
 		req.Probes[i] = &workerpb.SenderProbe{
 			Series: p.Series, Attributes: p.Attributes, StartNanos: p.StartNanos, At: int64(p.At), Value: p.Value,
 			Applied: uint32(p.Applied), HasId: p.HasID, IsProcess: p.IsProcess, IsCounter: p.IsCounter,
-			ProcessId: p.ProcessID,
+			ProcessId: p.ProcessID, ProcessStartNanos: p.ProcessStartNanos,
 		}
 	}
 	response, _, err := call(ctx, c, c.rpc.ObserveSenders, req)

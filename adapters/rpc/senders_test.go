@@ -13,7 +13,7 @@ import (
 var (
 	sentProbes = []sender.Probe{
 		{Series: 1 << 63, Attributes: 2, StartNanos: 3, At: -4, Value: 5.5, Applied: sender.ByAttributes, HasID: true},
-		{IsProcess: true, IsCounter: true, ProcessID: 6},
+		{IsProcess: true, IsCounter: true, ProcessID: 6, ProcessStartNanos: 7},
 	}
 	sentVerdicts = []sender.Verdict{{IsShared: true, SharedFrom: 7, Needs: sender.ByStartTime}, {IsKnown: true}}
 )

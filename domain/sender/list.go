@@ -12,11 +12,13 @@ import (
 )
 
 const (
-	// EntriesMax bounds the entries of a List that apply to all series. It also bounds, separately, the entries with a
-	// selector, and the remnants.
+	// EntriesMax bounds the entries of a List that apply to all series, those with any one selector, and the remnants.
 	EntriesMax = 1000
-	// EntriesPerSelectorMax bounds the entries with one selector.
-	EntriesPerSelectorMax = 250
+	// EntriesWithSelectorsMax bounds the entries of all selectors together.
+	EntriesWithSelectorsMax = 3 * EntriesMax
+	// placeBytes of the names of an entry with a selector count as one entry, so that such entries leave space in the
+	// config object.
+	placeBytes = 64
 )
 
 // List has the separated senders of a cluster. It is immutable, and the zero List is empty.
@@ -24,9 +26,10 @@ type List struct {
 	entries, remnants []Entry
 	removals          uint64
 
-	byKey      map[Key][]Entry // with the remnants
-	bySelector map[string]int  // counts the entries; "" is for those without a selector
-	databases  map[string]bool
+	byKey         map[Key][]Entry // with the remnants
+	bySelector    map[string]int  // counts the entries; "" is for those without a selector
+	withSelectors int             // counts the entries of all selectors
+	databases     map[string]bool
 }
 
 // NewList returns a list of entries and remnants with distinct identities, from which so many entries have been removed
@@ -46,7 +49,12 @@ func (l *List) add(e Entry) {
 		return
 	}
 	l.entries = append(l.entries, e)
-	l.bySelector[e.Within.String()]++
+	places := 1
+	if !e.Within.IsAll() {
+		places += (len(e.Job) + len(e.Instance) + len(e.Scope) + len(e.Database) + len(e.Metric) - 1) / placeBytes
+		l.withSelectors += places
+	}
+	l.bySelector[e.Within.String()] += places
 	l.databases[e.Database] = true
 }
 
@@ -61,11 +69,8 @@ func (l *List) Removals() uint64 { return l.removals }
 
 // IsFullFor reports whether the list takes no further entry with a selector.
 func (l *List) IsFullFor(within metric.Part) bool {
-	if within.IsAll() {
-		return l.bySelector[""] >= EntriesMax
-	}
-	withSelectors := len(l.entries) - l.bySelector[""]
-	return withSelectors >= EntriesMax || l.bySelector[within.String()] >= EntriesPerSelectorMax
+	areSelectorsFull := !within.IsAll() && l.withSelectors >= EntriesWithSelectorsMax
+	return areSelectorsFull || l.bySelector[within.String()] >= EntriesMax
 }
 
 // Of returns the entries and the remnants of a key. Callers must not change them.

@@ -109,11 +109,19 @@ func TestSelectorsLeaveAllPlacesToOthers(t *testing.T) {
 			t.Errorf("%q has got %d entries, want %d", within, got, want)
 		}
 	}
-	for _, name := range []string{"a", "b", "c", "d"} {
-		f(customer(t, name), sender.EntriesPerSelectorMax)
+	for _, name := range []string{"a", "b", "c"} {
+		f(customer(t, name), sender.EntriesMax)
 	}
 	f(customer(t, "e"), 0)
 	f(metric.Part{}, sender.EntriesMax)
+
+	long := jobs(sender.EntriesMax, customer(t, "a"))
+	for i := range long {
+		long[i].Instance = strings.Repeat("x", 100)
+	}
+	if list, _ := new(sender.List).With(long); len(list.Entries()) != sender.EntriesMax/2 {
+		t.Errorf("%d entries with long names, want each to take two places", len(list.Entries()))
+	}
 }
 
 func TestRemnantStaysWhileItIsUsed(t *testing.T) {

@@ -19,7 +19,9 @@ type Probe struct {
 	ProcessID uint64
 	// StartNanos is when the sender began to count, or 0 if the point does not say, as a gauge never does.
 	StartNanos int64
-	At         metric.Timestamp
+	// ProcessStartNanos stands in for a StartNanos of 0: it is the earliest one in the resource, or 0.
+	ProcessStartNanos int64
+	At                metric.Timestamp
 	// Value is the number or the count of the point, or NaN. IsCounter says that it never falls.
 	Value     float64
 	IsCounter bool

@@ -39,11 +39,26 @@ type Tracker struct {
 // writer is one sender of a series.
 type writer struct {
 	attributes  uint64
-	processID   uint64
+	process     process
 	startNanos  int64
 	first, last metric.Timestamp // of its data points
 	seen        metric.Timestamp // last, or the time of a later probe that needed a separation
 	value       float64          // at last
+}
+
+// process identifies the process of a writer, whatever attributes each Collector on its way adds.
+type process struct {
+	id         uint64
+	startNanos int64
+}
+
+// processOf returns the process of a probe, or the zero value if the probe does not tell.
+func processOf(p Probe) process {
+	startNanos := cmp.Or(p.StartNanos, p.ProcessStartNanos)
+	if !p.IsProcess || p.ProcessID == 0 || startNanos == 0 {
+		return process{}
+	}
+	return process{id: p.ProcessID, startNanos: startNanos}
 }
 
 // Observe compares a probe with the earlier ones of its series. It notes the probe unless the verdict needs a
@@ -51,7 +66,7 @@ type writer struct {
 func (t *Tracker) Observe(p Probe) Verdict {
 	writers := slices.DeleteFunc(t.take(p.Series), func(w writer) bool { return w.isIdleAt(p.At) })
 	arriving := writer{
-		attributes: p.Attributes, processID: p.ProcessID, startNanos: p.StartNanos,
+		attributes: p.Attributes, process: processOf(p), startNanos: p.StartNanos,
 		first: p.At, last: p.At, seen: p.At, value: p.Value,
 	}
 	own := slices.IndexFunc(writers, arriving.isSameSender)
@@ -105,9 +120,11 @@ func compare(p Probe, arriving writer, writers []writer, own int, other writer) 
 	fell := p.IsCounter && (arriving.contradicts(other) || before.contradicts(other))
 	isSimultaneous := isStranger && arriving.isSimultaneous(other)
 	// Forked workers without a PID show only by different points at the same moment, or by a counter that falls.
-	isSamePoint := p.At == other.last && p.Value == other.value
-	mayBeForked := fell || (isSimultaneous && !isSamePoint)
-	if p.IsProcess && arriving.isSameProcess(other) && !mayBeForked {
+	hasOtherValue := math.Abs(p.Value-other.value) > 0
+	hasConflict := p.At == other.last && hasOtherValue
+	mayBeForked := fell || hasConflict || (isSimultaneous && p.At != other.last)
+	isSameProcess := arriving.process != (process{}) && arriving.process == other.process
+	if isSameProcess && !mayBeForked {
 		return Verdict{}
 	}
 	hasRunBeside := isStranger && arriving.hasRunBeside(other, fell)
@@ -123,7 +140,7 @@ func compare(p Probe, arriving writer, writers []writer, own int, other writer) 
 		hasJumped := hasRunBeside && max(p.Value, other.value) > jumpFactor*min(p.Value, other.value)
 		isOtherQuantity = p.IsProcess || fell || hasJumped
 	} else {
-		isOtherQuantity = math.Abs(p.Value-other.value) > 0 && (p.IsProcess || (differs && !p.HasID))
+		isOtherQuantity = hasOtherValue && (p.IsProcess || (differs && !p.HasID))
 	}
 	if !isSimultaneous && !isOtherQuantity {
 		return verdict
@@ -141,13 +158,6 @@ func (w writer) isSameSender(other writer) bool {
 	return w.attributes == other.attributes && w.startNanos == other.startNanos
 }
 
-// isSameProcess reports whether two writers have one start time and PID. Their attributes may differ, since each
-// Collector on the way may add its own.
-func (w writer) isSameProcess(other writer) bool {
-	isKnown := w.startNanos != 0 && w.processID != 0
-	return isKnown && w.startNanos == other.startNanos && w.processID == other.processID
-}
-
 func (w writer) isIdleAt(at metric.Timestamp) bool {
 	if w.startNanos == 0 {
 		return at-w.seen > micros(idleWithoutStartMax)
@@ -159,7 +169,7 @@ func (w writer) isIdleAt(at metric.Timestamp) bool {
 func (w writer) since() metric.Timestamp { return cmp.Or(startOf(w.startNanos), w.first) }
 
 func (w writer) with(p Probe) writer {
-	w.processID = cmp.Or(p.ProcessID, w.processID)
+	w.process = cmp.Or(processOf(p), w.process)
 	w.first = min(w.first, p.At)
 	w.seen = max(w.seen, p.At)
 	if p.At >= w.last {

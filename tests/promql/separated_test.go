@@ -68,11 +68,19 @@ func TestRatesOfSeparatedSendersMatch(t *testing.T) {
 	f(errors+" / rate(requests_total[5m] @ end())", 0.2)
 	f("avg_over_time(("+errors+" / "+requests+")[10m:1m])", 0.2)
 	f("rate(errors_total[5m:30s]) / rate(requests_total[5m:30s])", 0.2)
+	f("max("+errors+" / "+requests+") or vector(0)", 0.2)
+	f("sum("+errors+" + "+requests+")", 48)
+	f(errors+" / "+requests+" and on (job) cores", 0.2)
+	f(errors+" / "+requests+" and sum by (job) (cores)", 0.2)
 
 	// These stay for each process.
 	f(requests, 10, 30)
 	f(requests+" / cores", 2.5, 7.5)
 	f(requests+" / on (otel_start) rate(busy_total[5m])", 5, 15)
+	f(requests+` / rate(busy_total{otel_start=~".*"}[5m])`, 5, 15)
+	f(requests+" / rate(busy_total[5m]) > 6 and requests_total > 100", 15)
+	f("("+requests+" + rate(busy_total[5m])) / cores", 3, 8)
+	f("max("+requests+" + rate(busy_total[5m]))", 32)
 	f("max("+requests+") / avg("+requests+")", 1.5)
 	f(requests+" > scalar(rate(errors_total{job=\"b\"}[5m]) or vector(20))", 30)
 }

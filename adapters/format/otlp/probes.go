@@ -23,6 +23,7 @@ const probesPerResource = 4
 type probes struct {
 	lowest   [probesPerResource]candidate // of the current sender
 	awaiting *candidate                   // the current data point, until its series is known
+	earliest uint64                       // of the current sender's start times, or 0
 	selected []inbound.SenderProbe
 	// The senders of a group of resources are numbered in their order, so that the next pass finds those to reject.
 	sender   int
@@ -32,16 +33,22 @@ type probes struct {
 
 type candidate struct {
 	inbound.SenderProbe
-	name string // "" without a data point
-	rank uint64
+	name   string // "" without a data point
+	isKept bool   // by a remnant
+	rank   uint64
 }
 
 // offerProbe makes the current data point a probe if it has the lowest rank so far. Counters go first, and then other
-// points with a start time, since they tell more about their senders.
+// points with a start time, since they tell more about their senders. Points that a remnant keeps apart go last.
 func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 	const kindShift = 62
 	rank := d.probeHash(name) >> (64 - kindShift)
+	if arrived.start != 0 && (d.probes.earliest == 0 || arrived.start < d.probes.earliest) {
+		d.probes.earliest = arrived.start
+	}
 	switch {
+	case d.sender.point.isKept:
+		rank |= 3 << kindShift
 	case arrived.start == 0:
 		rank |= 2 << kindShift
 	case !d.isCounter:
@@ -58,7 +65,10 @@ func (d *Decoder) offerProbe(name string, p point, arrived arrival) {
 	probe.At = metric.Timestamp(arrived.at) * metric.Millisecond
 	probe.Value = valueOrStale(p, totalOf(p))
 	probe.IsCounter = d.isCounter
-	*lowest = candidate{SenderProbe: inbound.SenderProbe{Probe: probe, Key: d.sender.key}, name: name, rank: rank}
+	*lowest = candidate{
+		SenderProbe: inbound.SenderProbe{Probe: probe, Key: d.sender.key},
+		name:        name, isKept: d.sender.point.isKept, rank: rank,
+	}
 	d.probes.awaiting = lowest
 }
 
@@ -90,18 +100,20 @@ func (p *probes) noteSeries(name string, series metric.Series) {
 	}
 }
 
-// endSender selects the probes of the current sender. Those are only its counters, if it has some: gauges also differ
-// between two readings of one source.
+// endSender selects the probes of the current sender. For a Collector those are only its counters, if it has some: its
+// gauges differ from those of another one also if both read the same target.
 func (p *probes) endSender() {
-	hasCounter := slices.ContainsFunc(p.lowest[:], func(c candidate) bool { return c.IsCounter })
+	hasCounter := slices.ContainsFunc(p.lowest[:], func(c candidate) bool { return c.IsCounter && !c.isKept })
 	for i := range p.lowest {
-		if c := &p.lowest[i]; !c.Series.IsZero() && (c.IsCounter || !hasCounter) {
+		if c := &p.lowest[i]; !c.Series.IsZero() && (c.IsCounter || c.IsProcess || !hasCounter) {
+			c.ProcessStartNanos = int64(p.earliest)
 			p.selected = append(p.selected, c.SenderProbe)
 			p.senders = append(p.senders, p.sender)
 		}
 	}
 	clear(p.lowest[:])
 	p.awaiting = nil
+	p.earliest = 0
 	p.sender++
 }
 

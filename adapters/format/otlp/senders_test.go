@@ -164,6 +164,57 @@ func TestRemnantKeepsTheLabelsOfEarlierStarts(t *testing.T) {
 	}
 }
 
+// withGauge adds the gauge g to a resource.
+func withGauge(resource string, at, value int) string {
+	return strings.TrimSuffix(resource, "]}]}") +
+		fmt.Sprintf(`,{"name":"g","gauge":{"dataPoints":[{"timeUnixNano":"%d000000000","asInt":%d}]}}]}]}`, at, value)
+}
+
+func TestGaugesAreSeparatedWhereCountersShowNothing(t *testing.T) {
+	t.Parallel()
+	f := func(name string, s *site, want int, export func(host, at int) string) {
+		t.Helper()
+		for at := 7000; at < 7100; at += 20 {
+			for host := range 2 {
+				if err := s.decode(requestOf(export(host, at)), true); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if got := s.list.Entries(); len(got) != want {
+			t.Errorf("%s: the entries are %v, want %d", name, got, want)
+		}
+	}
+	hostOf := func(host int) string { return fmt.Sprint("service.name=shop host.name=", host) }
+	f("one process behind two Collectors", newSite(t), 0, func(host, at int) string {
+		at += 10 * host
+		return withGauge(resourceOf(hostOf(host), counterOf(10, at, at)), at, at%7)
+	})
+	for _, id := range []string{"", " telemetry.sdk.name=a service.instance.id=1"} {
+		f("devices with equal counters"+id, newSite(t), 1, func(host, at int) string {
+			return withGauge(resourceOf(hostOf(host)+id, counterOf(10, at, 0)), at, host)
+		})
+	}
+	counters := func(host, at int) string { // more than there are probes
+		var points []string
+		for i := range 50 {
+			points = append(points, fmt.Sprintf(`{"attributes":[{"key":"p","value":{"intValue":%d}}],%s,"asInt":1}`,
+				i, timesOf(10+host, at)))
+		}
+		return `"sum":{"aggregationTemporality":2,"isMonotonic":true,"dataPoints":[` + strings.Join(points, ",") + "]}"
+	}
+	f("counters that do not overlap", newSite(t), 1, func(host, at int) string {
+		counter := strings.Replace(counterOf(10+host, at, 1), `"asInt"`,
+			fmt.Sprintf(`"attributes":[{"key":"partition","value":{"intValue":%d}}],"asInt"`, host), 1)
+		return withGauge(resourceOf(hostOf(host), counter), at+host, host)
+	})
+	s := newSite(t)
+	s.list = sender.NewList([]sender.Entry{{Key: sender.Key{Job: "shop"}, By: 1, RemovedAt: 6000_000_000}}, 1)
+	f("counters that a remnant keeps apart", s, 1, func(host, at int) string {
+		return withGauge(resourceOf(hostOf(host), counters(host, at)), at+host, host)
+	})
+}
+
 func TestEntryWithASelectorLeavesOtherSeriesAlone(t *testing.T) {
 	t.Parallel()
 	within := func(key, value string) metric.Part {

@@ -45,8 +45,9 @@ type currentSender struct {
 
 // separation is a sender.Separation, and the time since which it applies.
 type separation struct {
-	by    sender.Separation
-	since metric.Timestamp
+	by     sender.Separation
+	since  metric.Timestamp
+	isKept bool // it is that of a remnant
 }
 
 // setSender looks up the sender of a scope. A resource with a job is one sender. Those of a Collector have none, and
@@ -132,7 +133,7 @@ func (d *Decoder) raiseSeparation(name string, arrived arrival) (isRaised bool) 
 		if e.By <= s.point.by || isOver || !e.Within.HasFunc(name, d.currentLabel) {
 			continue
 		}
-		s.point = separation{by: e.By, since: e.MixedTo}
+		s.point = separation{by: e.By, since: e.MixedTo, isKept: e.IsRemnant()}
 		isRaised = true
 		if !s.isNoted[i] {
 			s.isNoted[i] = true

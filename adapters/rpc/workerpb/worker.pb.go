@@ -6990,19 +6990,20 @@ func (x *ObserveSendersRequest) GetProbes() []*SenderProbe {
 
 // SenderProbe is sender.Probe.
 type SenderProbe struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Series        uint64                 `protobuf:"fixed64,1,opt,name=series,proto3" json:"series,omitempty"`
-	Attributes    uint64                 `protobuf:"fixed64,2,opt,name=attributes,proto3" json:"attributes,omitempty"`
-	StartNanos    int64                  `protobuf:"varint,3,opt,name=start_nanos,json=startNanos,proto3" json:"start_nanos,omitempty"`
-	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
-	Value         float64                `protobuf:"fixed64,5,opt,name=value,proto3" json:"value,omitempty"`
-	Applied       uint32                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
-	HasId         bool                   `protobuf:"varint,7,opt,name=has_id,json=hasId,proto3" json:"has_id,omitempty"`
-	IsProcess     bool                   `protobuf:"varint,8,opt,name=is_process,json=isProcess,proto3" json:"is_process,omitempty"`
-	IsCounter     bool                   `protobuf:"varint,9,opt,name=is_counter,json=isCounter,proto3" json:"is_counter,omitempty"`
-	ProcessId     uint64                 `protobuf:"fixed64,10,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"` // 0: unknown
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Series            uint64                 `protobuf:"fixed64,1,opt,name=series,proto3" json:"series,omitempty"`
+	Attributes        uint64                 `protobuf:"fixed64,2,opt,name=attributes,proto3" json:"attributes,omitempty"`
+	StartNanos        int64                  `protobuf:"varint,3,opt,name=start_nanos,json=startNanos,proto3" json:"start_nanos,omitempty"`
+	At                int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
+	Value             float64                `protobuf:"fixed64,5,opt,name=value,proto3" json:"value,omitempty"`
+	Applied           uint32                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
+	HasId             bool                   `protobuf:"varint,7,opt,name=has_id,json=hasId,proto3" json:"has_id,omitempty"`
+	IsProcess         bool                   `protobuf:"varint,8,opt,name=is_process,json=isProcess,proto3" json:"is_process,omitempty"`
+	IsCounter         bool                   `protobuf:"varint,9,opt,name=is_counter,json=isCounter,proto3" json:"is_counter,omitempty"`
+	ProcessId         uint64                 `protobuf:"fixed64,10,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"` // 0: unknown
+	ProcessStartNanos int64                  `protobuf:"varint,11,opt,name=process_start_nanos,json=processStartNanos,proto3" json:"process_start_nanos,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SenderProbe) Reset() {
@@ -7101,6 +7102,13 @@ func (x *SenderProbe) GetIsCounter() bool {
 func (x *SenderProbe) GetProcessId() uint64 {
 	if x != nil {
 		return x.ProcessId
+	}
+	return 0
+}
+
+func (x *SenderProbe) GetProcessStartNanos() int64 {
+	if x != nil {
+		return x.ProcessStartNanos
 	}
 	return 0
 }
@@ -7867,7 +7875,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x0elog_time_nanos\x18\x03 \x01(\x03R\flogTimeNanos\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\"S\n" +
 	"\x15ObserveSendersRequest\x12:\n" +
-	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\x9a\x02\n" +
+	"\x06probes\x18\x01 \x03(\v2\".raftmetrics.worker.v1.SenderProbeR\x06probes\"\xca\x02\n" +
 	"\vSenderProbe\x12\x16\n" +
 	"\x06series\x18\x01 \x01(\x06R\x06series\x12\x1e\n" +
 	"\n" +
@@ -7885,7 +7893,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"is_counter\x18\t \x01(\bR\tisCounter\x12\x1d\n" +
 	"\n" +
 	"process_id\x18\n" +
-	" \x01(\x06R\tprocessId\"Z\n" +
+	" \x01(\x06R\tprocessId\x12.\n" +
+	"\x13process_start_nanos\x18\v \x01(\x03R\x11processStartNanos\"Z\n" +
 	"\x16ObserveSendersResponse\x12@\n" +
 	"\bverdicts\x18\x01 \x03(\v2$.raftmetrics.worker.v1.SenderVerdictR\bverdicts\"~\n" +
 	"\rSenderVerdict\x12\x19\n" +
