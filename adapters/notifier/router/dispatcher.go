@@ -123,8 +123,9 @@ func (d *dispatcher) index(c *loadedConfig, alerts []routing.Alert, now time.Tim
 }
 
 type (
-	membersKey  struct{}
-	allowPutKey struct{}
+	membersKey     struct{}
+	allowPutKey    struct{}
+	sendTimeoutKey struct{}
 )
 
 // allowPut is the stage after the inhibitor. Until then a flush blocks Put, since an alert that it took as firing could
@@ -141,7 +142,7 @@ func (d *dispatcher) flush(
 	ctx context.Context, logger *slog.Logger, captured ...*alert.Alert,
 ) (context.Context, []*alert.Alert, error) {
 	deadline, _ := ctx.Deadline()
-	timeout := time.Until(deadline) - syncAllowance
+	timeout := sendTimeout(time.Until(deadline) - preparationMax)
 	var id groupID
 	id.receiver, _ = notify.ReceiverName(ctx)
 	id.key, _ = notify.GroupKey(ctx)
@@ -149,8 +150,7 @@ func (d *dispatcher) flush(
 	if err != nil {
 		return ctx, nil, err
 	}
-	sending, cancel := context.WithTimeout(ctx, max(timeout, notify.MinTimeout))
-	defer cancel()
+	sending := context.WithValue(ctx, sendTimeoutKey{}, timeout)
 	d.putting.RLock()
 	unlock := sync.OnceFunc(d.putting.RUnlock)
 	defer unlock()

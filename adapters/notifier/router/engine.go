@@ -20,8 +20,9 @@ import (
 const (
 	// maintenanceInterval is how often the dispatcher drops empty groups. It is Alertmanager's default.
 	maintenanceInterval = 30 * time.Second
-	// syncAllowance is the part of a flush's timeout that is for waiting until all alerts are known.
-	syncAllowance = routing.WaitMax + 10*time.Second
+	// preparationMax is the part of a flush's timeout that is for waiting until all alerts are known, and for reading
+	// and probing the log. An overloaded cluster takes seconds for each of those requests.
+	preparationMax = routing.WaitMax + 90*time.Second
 )
 
 // engine is Alertmanager's inhibitor and dispatcher for one configuration.
@@ -62,7 +63,7 @@ func newEngine(c *loadedConfig, alerts []*alert.Alert, logger *slog.Logger) *eng
 // start loads the initial alerts. From a time on, the dispatcher flushes groups into the pipeline.
 func (e *engine) start(pipeline notify.Stage, from time.Time) {
 	timeout := func(groupInterval time.Duration) time.Duration {
-		return sendTimeout(groupInterval) + syncAllowance
+		return sendTimeout(groupInterval) + preparationMax
 	}
 	e.dispatcher = dispatch.NewDispatcher(&e.toDispatcher, e.config.route, pipeline, e.config.intervals, timeout,
 		maintenanceInterval, nil, e.logger, eventrecorder.NopRecorder(), nil, e.config.templates)

@@ -69,6 +69,11 @@ func (s *integrationStage) Exec(
 		s.extend(ctx, key, last)
 		return ctx, nil, nil
 	}
+	// The receiver's time begins after the first check, which on a slow cluster could use all of it in each flush.
+	confirmed, checkErr := s.term.Confirm(ctx, key)
+	if ctx.Err() != nil {
+		return ctx, nil, ctx.Err()
+	}
 	if !s.beginDelivery() {
 		<-ctx.Done() // by Stop, which makes the dispatcher log no error
 		return ctx, nil, ctx.Err()
@@ -86,6 +91,9 @@ func (s *integrationStage) Exec(
 		return s.record(ctx, key, log, alerts, sentAt)
 	}
 	guarded := &guardedNotifier{stage: s, group: groupID{s.receiver, group}, key: key, last: last.SentAt}
+	if checkErr == nil {
+		guarded.confirmed = &confirmed
+	}
 	guarded.endAttempt = func() {}
 	defer func() { guarded.endAttempt() }()
 	guarded.onLateSuccess = func() {
@@ -98,7 +106,9 @@ func (s *integrationStage) Exec(
 	}
 	sender := notify.NewIntegration(guarded, s.integration, s.integration.Name(), s.integration.Index(), s.receiver)
 	retry := notify.NewRetryStage(sender, s.receiver, s.Metrics.stages, eventrecorder.NopRecorder())
-	sending := notify.WithGroupKey(ctx, s.term.GroupKeyPrefix()+group)
+	timeout, _ := ctx.Value(sendTimeoutKey{}).(time.Duration)
+	sending, cancel := context.WithTimeout(notify.WithGroupKey(ctx, s.term.GroupKeyPrefix()+group), timeout)
+	defer cancel()
 	if _, _, err := retry.Exec(sending, logger, due...); err != nil {
 		return ctx, nil, err
 	}
@@ -224,15 +234,25 @@ type guardedNotifier struct {
 	stage         *integrationStage
 	group         groupID
 	key           string
-	last          time.Time // SentAt of the entry against which the flush was deduplicated
+	last          time.Time         // SentAt of the entry against which the flush was deduplicated
+	confirmed     *routing.LogEntry // the result of the check for the first attempt, until that begins
 	onLateSuccess func()
 	endAttempt    func() // of the last one; a success ends when it is recorded
+}
+
+// confirm returns the log entry as of right before an attempt.
+func (g *guardedNotifier) confirm(ctx context.Context) (routing.LogEntry, error) {
+	if first := g.confirmed; first != nil {
+		g.confirmed = nil
+		return *first, nil
+	}
+	return g.stage.term.Confirm(ctx, g.key)
 }
 
 // Notify implements notify.Notifier.
 func (g *guardedNotifier) Notify(ctx context.Context, alerts ...*alert.Alert) notify.NotifyVerdict {
 	s := g.stage
-	last, err := s.term.Confirm(ctx, g.key)
+	last, err := g.confirm(ctx)
 	if err != nil { // Alerts on failing receivers ignore this reason.
 		return notify.Retry(0, err, notify.ContextCanceledReason)
 	}

@@ -16,6 +16,10 @@ import (
 // a rule group, which would otherwise split one notification in two.
 const groupingWait = 10 * time.Second
 
+// establishedAfter is how long an alert must have fired for its group to stop waiting for resolutions. It counts from
+// the alert's start: under overload sources are always late, and each router would otherwise wait anew.
+const establishedAfter = time.Minute
+
 // awaitSources waits for late sources: up to routing.WaitMax if the group depends on them, and otherwise up to
 // groupingWait. If it has waited, it returns the alerts that were due before.
 func (d *dispatcher) awaitSources(ctx context.Context, id groupID) (due map[model.Fingerprint]member, _ error) {
@@ -33,15 +37,24 @@ func (d *dispatcher) awaitSources(ctx context.Context, id groupID) (due map[mode
 	}
 }
 
-// dependsOn reports whether a group has an alert that a late source could resolve or inhibit.
+// dependsOn reports whether a group has an alert that a late source could inhibit, or one that it could resolve and
+// none that is established.
 func (d *dispatcher) dependsOn(id groupID, late []routing.Source) bool {
+	now, mayResolve, hasEstablished := d.Clock.Now(), false, false
 	for _, m := range d.members(id) {
 		targets := func(r *inhibit.InhibitRule) bool { return r.TargetMatchers.Matches(m.alert.Labels) }
-		if slices.Contains(late, m.original.Source) || slices.ContainsFunc(d.engine.config.inhibitRules, targets) {
+		if slices.ContainsFunc(d.engine.config.inhibitRules, targets) {
 			return true
 		}
+		mayResolve = mayResolve || slices.Contains(late, m.original.Source)
+		hasEstablished = hasEstablished || isEstablished(&m.original, now)
 	}
-	return false
+	return mayResolve && !hasEstablished
+}
+
+// isEstablished reports whether an alert has fired for establishedAfter, by an evaluation that is still valid.
+func isEstablished(a *routing.Alert, now time.Time) bool {
+	return a.IsFiring() && now.Sub(a.StartsAt) >= establishedAfter && now.Before(a.ValidUntil)
 }
 
 // dueMembers returns the alerts of a group that are known to fire, and are not inhibited so far.

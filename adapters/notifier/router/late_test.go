@@ -31,8 +31,12 @@ type lateRig struct {
 	pages   chan string
 }
 
-func (r *lateRig) Sync(context.Context) ([]routing.Source, error) {
-	time.Sleep(time.Second)
+func (r *lateRig) Sync(ctx context.Context) ([]routing.Source, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(time.Second):
+	}
 	if time.Since(r.began) < r.lateFor {
 		return []routing.Source{2}, nil
 	}
@@ -103,4 +107,17 @@ func TestLateSourceLosesNoPage(t *testing.T) {
 	f(late, fire(2, "Unconfirmed"), end(2, "Unconfirmed"))
 	f(7*time.Second, fire(1, "Event"), nil, "Event firing 7s")
 	f(time.Hour, fire(1, "Slow"), nil, "Slow firing 30s")
+
+	// An alert of the late source itself, by its age and that of its evaluation.
+	evaluated := func(name string, age, evaluationAge time.Duration) []routing.Alert {
+		bubbleStart := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+		alerts := fire(2, name)
+		alerts[0].StartsAt = bubbleStart.Add(-age)
+		alerts[0].ValidUntil = bubbleStart.Add(4*time.Minute - evaluationAge)
+		return alerts
+	}
+	f(time.Hour, evaluated("Event", 2*time.Minute, time.Minute), nil, "Event firing 10s")
+	f(time.Hour, evaluated("Event", 0, 0), nil, "Event firing 30s")
+	f(time.Hour, evaluated("Event", time.Hour, time.Hour), nil, "Event firing 30s")
+	f(time.Hour, evaluated("Slow", 2*time.Minute, time.Minute), nil, "Slow firing 30s")
 }
