@@ -23,7 +23,7 @@ import (
 const (
 	soakMinutes = 9
 	soakCores   = 0.1
-	soakGroups  = 64 // more than soakCores can evaluate on schedule
+	soakGroups  = 64 // On schedule they need about soakCores, which leaves nothing for catching up.
 	// soakFlush is how often a sender sends the samples that it has buffered, one for each second.
 	soakFlush = 15 * time.Second
 	// soakInterval is the interval of the groups, and the range of their recording rules.
