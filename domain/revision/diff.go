@@ -29,7 +29,7 @@ type Diff struct {
 	Stored merge.Region
 	// LacksEvents says that the input lacks some of them that have IDs.
 	LacksEvents bool
-	// SourceKeys has the keys each of which would settle the finding, if it were declared. OtherKeys has those of
+	// SourceKeys has the keys each of which would settle the finding or OtherSource, if it were declared. OtherKeys has those of
 	// missing samples that the input lacks.
 	SourceKeys, OtherKeys []string
 	// IsCorrection says that replacing the samples at the series and times of the rows would settle the finding.
@@ -69,6 +69,9 @@ const (
 	Edge
 	// TooMany means that a metric has more missing samples than rows.
 	TooMany
+	// OtherSource means that a missing sample differs from all rows in a tag such as host, and has no new row of its
+	// time and value. One stray cell must not make a file delete the other hosts.
+	OtherSource
 	// OtherKeys means that a missing sample has a tag that the input lacks.
 	OtherKeys
 	// Events means that a row or a missing sample has an ID.
@@ -129,7 +132,8 @@ func (d *Differ) Finish() *Diff {
 	}
 	diff.IsCorrection = diff.IsCorrection && diff.Finding == Revised
 	for _, key := range d.scope.footprint.Keys() {
-		if len(d.separating[key]) > 0 && diff.Missing > 0 && diff.Finding != NewIDs {
+		isSeparating := len(d.separating[key]) > 0 && diff.Missing > 0
+		if (isSeparating || d.foreignKeys[key]) && diff.Finding != NewIDs {
 			diff.SourceKeys = append(diff.SourceKeys, key)
 		}
 	}

@@ -38,6 +38,7 @@ type Differ struct {
 
 	tallies      map[metric.Metric]*tally
 	separating   map[string][]string // the input's values of each key in which all missing samples have others
+	foreignKeys  map[string]bool     // those that have caused OtherSource
 	oldestChange metric.Timestamp
 	growing      map[string]int // by the key of a series: the index of the deletion that its next slot may extend
 
@@ -59,6 +60,7 @@ func NewDiffer(scope *Scope, options Options) *Differ {
 	d := &Differ{
 		scope: scope, options: options, oldestChange: metric.TimestampMax,
 		tallies: map[metric.Metric]*tally{}, separating: map[string][]string{}, growing: map[string]int{},
+		foreignKeys: map[string]bool{},
 	}
 	for _, key := range scope.footprint.Keys() {
 		if !slices.Contains(scope.changing, key) {

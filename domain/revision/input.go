@@ -17,6 +17,9 @@ import (
 // SourceTag is the key that always marks a source.
 const SourceTag = "source"
 
+// guessedValuesMax bounds the values that are kept of a key which may mark a source by its name.
+const guessedValuesMax = 10_000
+
 // sourceName matches the keys that usually mark a source. One that it lacks causes a stop, and no wrong total.
 var sourceName = regexp.MustCompile(`(?i)^(host|hostname|instance|server|node|device|sensor|meter|gauge|station|` +
 	`site|room|shop|store|region)([ _]?(id|name))?$`)
@@ -88,6 +91,16 @@ func (in *Input) AddSeries(file uint32, s metric.Series, keys Keys) *Extent {
 	return e
 }
 
+// AddEmpty adds the metric of a column without values. It has the source and the times of the other columns.
+func (in *Input) AddEmpty(name metric.Metric) {
+	if len(in.extents) == 0 || in.extents[name] != nil {
+		return
+	}
+	in.extents[name] = in.extents[slices.MinFunc(slices.Collect(maps.Keys(in.extents)), compareMetrics)]
+}
+
+func compareMetrics(a, b metric.Metric) int { return strings.Compare(a.String(), b.String()) }
+
 func (e *Extent) addSeries(s metric.Series) {
 	e.series++
 	e.declared[joinValues(s, e.keys.Declared)] = true
@@ -105,7 +118,7 @@ func (e *Extent) addSeries(s metric.Series) {
 			continue
 		}
 		use.series++
-		if len(use.values) < 2 || e.keys.isGiven(tag.Key) || slices.Contains(e.keys.Named, tag.Key) {
+		if len(use.values) < guessedValuesMax || e.keys.isGiven(tag.Key) || slices.Contains(e.keys.Named, tag.Key) {
 			use.values[tag.Value] = true
 		}
 	}
@@ -159,6 +172,18 @@ func (e *Extent) sourceValues() map[string]map[string]bool {
 		}
 	}
 	return all
+}
+
+// mayHave reports whether a row may have the value of a tag, which is empty for a row without the tag.
+func (e *Extent) mayHave(key, value string) bool {
+	use := e.tags[key]
+	if use == nil {
+		return value == ""
+	}
+	if value == "" {
+		return use.series < e.series
+	}
+	return use.values[value] || len(use.values) >= guessedValuesMax
 }
 
 func valueOf(s metric.Series, key string) string {

@@ -67,9 +67,7 @@ func (in *Input) Scope(period Period, zone *time.Location) *Scope {
 
 // Metrics returns those of the input, ascending.
 func (s *Scope) Metrics() []metric.Metric {
-	return slices.SortedFunc(maps.Keys(s.files), func(a, b metric.Metric) int {
-		return strings.Compare(a.String(), b.String())
-	})
+	return slices.SortedFunc(maps.Keys(s.files), compareMetrics)
 }
 
 // Selections returns one that covers the samples of the input's own source in a metric, and a wider one that also
@@ -195,4 +193,18 @@ func (s *Scope) hasKey(name metric.Metric, key string) bool {
 		_, has := f.tags[key]
 		return has
 	})
+}
+
+// foreignKeys returns the keys that may mark a source, and in which a series differs from all rows of its metric.
+func (s *Scope) foreignKeys(series metric.Series) (keys []string) {
+	files := s.files[series.Name()]
+	for _, f := range files {
+		for key, use := range f.tags {
+			isInInput := func(f fileScope) bool { return f.mayHave(key, valueOf(series, key)) }
+			if use != nil && !slices.Contains(keys, key) && !slices.ContainsFunc(files, isInInput) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
 }

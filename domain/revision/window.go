@@ -67,6 +67,10 @@ func (d *Differ) finishWindow() {
 		d.diff.Resembles = d.diff.Resembles || rows != nil
 		if rows == nil && !s.sharesSlot {
 			t.example.keepFirst(t.example.row, s.InputRow)
+			for _, key := range d.scope.foreignKeys(s.Series) {
+				d.foreignKeys[key] = true
+				t.refusal = max(t.refusal, OtherSource)
+			}
 			continue
 		}
 		t.related++

@@ -33,6 +33,8 @@ type ImportIdentity struct {
 	Sources revision.Keys
 	// ColumnTags has the tags of all tables.
 	ColumnTags []string
+	// EmptyMetrics has, for Syncs, the stored metrics whose columns have no value in the input.
+	EmptyMetrics []metric.Metric
 	// Period is the time range that the user has stated. The input has no rows outside it.
 	Period revision.Period
 	// ClosedBefore is the end of the days that are closed for the archive, or nil.

@@ -373,6 +373,47 @@ func TestSyncDeletesOnlyItsOwn(t *testing.T) {
 	}
 }
 
+// TestSyncStopsAtADoubtfulSource has scheduled imports that would delete the samples of others, or keep their own.
+func TestSyncStopsAtADoubtfulSource(t *testing.T) {
+	s := newShop(t)
+	scheduled := []string{"--sync", "--from", "1970", "--to", "now"}
+	expect := func(name string, want totals) {
+		t.Helper()
+		if got := s.totals(name); !maps.Equal(got, want) {
+			t.Errorf("%s has %v, want %v", name, got, want)
+		}
+	}
+	const berlin = "date,shop,m\n2025-01-01,berlin,10\n2025-01-01,berlin,20\n"
+	s.imports(berlin, cli.ExitOK, scheduled...)
+	s.imports("date,shop,m\n2025-01-01,paris,1\n", cli.ExitOK, scheduled...)
+	for _, stray := range []string{"2025-01-01,,40\n", "2025-01-01,Berlin,40\n"} {
+		code, stderr := s.run(append([]string{"import", s.save("berlin.csv", berlin+stray)}, scheduled...)...)
+		if code != cli.ExitUsage || !strings.Contains(stderr, "--source shop") {
+			t.Errorf("with %q: exit code %d, want a stop that offers --source shop\n%s", stray, code, stderr)
+		}
+	}
+	s.imports(berlin+"2025-01-01,,40\n", cli.ExitOK, append(scheduled, "--source", "shop")...)
+	expect("m", totals{" 2025-01-01": {4, 7100}})
+
+	// In the export of all shops, a row may move to another shop, or leave one that has further rows.
+	s.imports("date,shop,n\n2025-01-01,a,1\n2025-01-01,b,2\n2025-01-01,b,4\n2025-01-01,c,8\n", cli.ExitOK)
+	s.imports("date,shop,n\n2025-01-01,a,1\n2025-01-01,b,2\n2025-01-01,a,8\n", cli.ExitOK, scheduled...)
+	expect("n", totals{" 2025-01-01": {3, 1100}})
+
+	s.run("write", "live=5", "--time", "2025-01-02")
+	s.imports("date,host,live\n2025-01-01,a,1\n", cli.ExitUsage, scheduled...)
+	expect("live", totals{" 2025-01-02": {1, 500}})
+
+	// The last pending amount is paid.
+	s.imports("date,pending,paid\n2025-01-01,5.5,\n2025-01-02,,7.5\n", cli.ExitOK)
+	const settled = "date,pending,paid\n2025-01-01,,5.5\n2025-01-02,,7.5\n"
+	s.imports(settled, cli.ExitUsage, scheduled...)
+	s.imports(settled, cli.ExitUsage, append(scheduled, "--value", "pending", "--value", "paid")...)
+	s.run("rm", "pending", "--yes")
+	s.imports(settled, cli.ExitOK, scheduled...)
+	expect("paid", totals{" 2025-01-01": {1, 550}, " 2025-01-02": {1, 750}})
+}
+
 // TestRenamedShopCountsOnce repeats an import with IDs after the value of a named tag was corrected.
 func TestRenamedShopCountsOnce(t *testing.T) {
 	s := newShop(t)

@@ -81,6 +81,8 @@ func refusalProblem(d *revision.Diff) string {
 		return deletes + "among them events with IDs"
 	case revision.OtherKeys:
 		return deletes + "some with tags that the input does not have"
+	case revision.OtherSource:
+		return deletes + "some of which may be another source's, by their " + strings.Join(d.SourceKeys, " or ")
 	case revision.TooMany:
 		return deletes + "which is more than the input has rows of their metric"
 	case revision.Edge:

@@ -18,8 +18,12 @@ func (r *importReport) details(s *session, o *importOptions) string {
 	columns.add(len(roles.ID), "ID: "+roles.ID)
 	columns.add(len(roles.Tags), "tags: "+strings.Join(roles.Tags, ", "))
 	lines.add(len(columns), "columns: "+strings.Join(columns, "; "))
+	withSkipped := ""
+	if r.outside > 0 {
+		withSkipped = ", including the rows outside the period"
+	}
 	for _, sum := range r.notes.Sums {
-		lines = append(lines, "sum of "+sum.Column+": "+formatSum(sum.Value()))
+		lines = append(lines, "sum of "+sum.Column+withSkipped+": "+formatSum(sum.Value()))
 	}
 	addSkipped := func(skipped samplefile.Skipped, what string) {
 		lines.add(skipped.Line, "first "+what+": "+lineOf(s, skipped.File, skipped.Line))

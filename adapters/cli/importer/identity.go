@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/format/samplefile"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/guess"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/revision"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 )
@@ -85,6 +86,25 @@ func (f *fileRows) checkSources(ctx context.Context) error {
 	return nil
 }
 
+// findEmptyMetrics notes the columns that are named after stored metrics, and have no value. --sync must not keep
+// an amount in one column that has moved to another.
+func (f *fileRows) findEmptyMetrics(ctx context.Context) {
+	isInInput := func(name string) bool { return f.report.Metrics[name] != nil }
+	if !f.options.sync || !slices.ContainsFunc(f.roles.Values, isInInput) {
+		return
+	}
+	columns := f.roles.Values
+	if len(f.options.file.Values) == 0 { // A column without values is then not among those.
+		columns = samplefile.ColumnsExcept(f.roles.All, slices.Concat(f.roles.Times, f.roles.Tags))
+	}
+	for _, column := range columns {
+		name, err := metric.New(column)
+		if err == nil && !isInInput(column) && f.storedTagsOf(ctx, column).exists {
+			f.emptyMetrics = append(f.emptyMetrics, name)
+		}
+	}
+}
+
 // union returns the distinct names of both lists, ascending.
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
@@ -97,6 +117,7 @@ func (f *fileRows) Identity() inbound.ImportIdentity {
 		NamedTags:    union(f.sources.Named, union(f.sources.Constant, f.sources.Declared)),
 		Sources:      f.sources,
 		ColumnTags:   f.columnTags,
+		EmptyMetrics: f.emptyMetrics,
 		Period:       f.period,
 		ClosedBefore: f.report.closed.Before,
 		Zone:         f.report.notes.Location,

@@ -35,12 +35,13 @@ type fileRows struct {
 	report  *importReport
 	period  revision.Period
 
-	storedTags  map[string]storedTags // by metric
-	sources     revision.Keys
-	columnTags  []string
-	roles       guess.Roles      // of the last table
-	rolesDiffer bool             // between the tables
-	extensions  guess.Extensions // of the last table
+	storedTags   map[string]storedTags // by metric
+	sources      revision.Keys
+	columnTags   []string
+	emptyMetrics []metric.Metric
+	roles        guess.Roles      // of the last table
+	rolesDiffer  bool             // between the tables
+	extensions   guess.Extensions // of the last table
 
 	copies     pipeCopies
 	recordings []*recording
@@ -81,6 +82,7 @@ func (f *fileRows) Read(ctx context.Context, visit func(merge.InputRow) error) e
 		f.session.warn("equal series of the databases " + show.Abbreviate(sortedKeys(f.databases)) +
 			" become one; --tag 'db={database}' keeps them apart")
 	}
+	f.findEmptyMetrics(ctx)
 	return f.checkSources(ctx)
 }
 

@@ -47,7 +47,8 @@ func (s *situation) superseding(ctx context.Context, d *revision.Diff) guess.Rem
 	case revision.Closed:
 		return hint(ifComplete + ", use --sync after archive reopen, or with --from " + s.ClosedBefore.String() +
 			" to skip the closed days")
-	case revision.TooMany, revision.OtherKeys, revision.Events, revision.Copied: // Only rm can delete those.
+	case revision.TooMany, revision.OtherSource, revision.OtherKeys, revision.Events, revision.Copied:
+		// Only rm can delete those.
 	}
 	if d.LacksEvents {
 		return hint("if they are the stored events, name the column of their IDs with --id")

@@ -41,6 +41,9 @@ func (u *upload) compare(ctx context.Context, p *part) error {
 // diffOf sorts the stored samples among the rows, and compares both. It returns nil if there are none.
 func (u *upload) diffOf(ctx context.Context, p *part) (*revision.Diff, error) {
 	id := u.identity
+	for _, name := range id.EmptyMetrics {
+		p.input.AddEmpty(name)
+	}
 	stored := &storedSamples{part: p, scope: p.input.Scope(id.Period, id.Zone)}
 	for _, name := range stored.scope.Metrics() {
 		if err := u.gatherSamples(ctx, name, stored); err != nil {

@@ -17,7 +17,17 @@ import (
 
 func describeDiff(d *revision.Diff) string {
 	findings := []string{"", "revised", "new IDs", "copy"}
-	refusals := []string{"", "unrelated", "edge", "too many", "other keys", "events", "copied", "closed"}
+	refusals := []string{
+		"",
+		"unrelated",
+		"edge",
+		"too many",
+		"other source",
+		"other keys",
+		"events",
+		"copied",
+		"closed",
+	}
 	return fmt.Sprintf("%s +%d -%d%v%s", findings[d.Finding], d.New, d.Missing,
 		slices.Concat(d.SourceKeys, d.OtherKeys), refusals[d.Refusal])
 }
