@@ -62,6 +62,9 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 	g, key := &gr.plan.group, gr.plan.keys[i]
 	v := gr.newEvaluation(gr.plan, &State{last: r.at.Add(-g.Interval)}, r.at, gr.detector.Outage(), &gr.progress)
 	v.recorder = gr.config.Revisions
+	if err := gr.findStored(ctx, r, i); err != nil {
+		return err
+	}
 	o := v.evalRule(ctx, i, nil)
 	if o.err != nil {
 		return o.err
@@ -98,6 +101,39 @@ func (gr *groupRunner) reviseRule(ctx context.Context, r *revision, i int) error
 	}
 	r.stored[key] = results
 	return nil
+}
+
+// findStored reads the results of the rule with index i, if a revision does not know them, so that it can withdraw
+// those that late samples disprove. Where another rule records the same metric, their results cannot be told apart.
+func (gr *groupRunner) findStored(ctx context.Context, r *revision, i int) error {
+	key, name := gr.plan.keys[i], gr.plan.group.Rules[i].Record
+	if _, isKnown := r.stored[key]; isKnown || gr.countRulesOf(name) > 1 {
+		return nil
+	}
+	at := metric.Timestamp(r.at.Add(-gr.plan.group.QueryOffset).UnixMicro())
+	found := seriesSet{}
+	err := gr.read(ctx, nil, name, false, at, at, func(s rawdata.Series) {
+		if _, value := newestOf(s); !metric.IsStale(value) {
+			found[s.Series.Key()] = s.Series
+		}
+	})
+	if err == nil {
+		r.stored[key] = found
+	}
+	return err
+}
+
+// countRulesOf returns the number of rules that record a metric.
+func (gr *groupRunner) countRulesOf(name string) (count int) {
+	groups, _ := gr.config.Registry.Groups()
+	for _, g := range groups {
+		for i := range g.Rules {
+			if g.Rules[i].Record == name {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // endAdded ends the series that a revision of the rule with index i has added, unless the next evaluation continues

@@ -67,25 +67,21 @@ func (h *holder) isEmpty(ctx context.Context, in rule.Input) (bool, error) {
 }
 
 // missesScrapes reports whether all series of an input are scraped, and the cluster has failed to scrape some at the
-// time that it reads. An input without series, such as a rare error, is judged by the others of its metric.
+// time that it reads. An input that had no series before the gap misses none: its fallback is right, and no alert on
+// that result would be held.
 func (h *holder) missesScrapes(ctx context.Context, in rule.Input) (bool, error) {
 	gaps, err := h.gapsAt(ctx, in.Offset)
 	if err != nil || len(gaps) == 0 {
 		return false, err
 	}
 	at := h.readTime(in.Offset)
-	hasSeries, isScraped, isMissed := false, true, false
+	isScraped, isMissed := true, false
 	judge := func(s rawdata.Series) {
 		ofTarget, isTarget := gaps[target.IdentityOf(s.Series.Tags())]
-		hasSeries = true
 		isScraped = isScraped && isTarget
 		isMissed = isMissed || slices.ContainsFunc(ofTarget, func(gap target.Gap) bool { return gap.Covers(at) })
 	}
-	from, now := h.down.Oldest(at), h.clock.Now()
-	if err = h.selectNewest(ctx, in, from, now, judge); err == nil && !hasSeries && !in.Metric.IsZero() {
-		in.Tags = metric.Matchers{}
-		err = h.selectNewest(ctx, in, from, now, judge)
-	}
+	err = h.selectNewest(ctx, in, h.down.Oldest(at), h.clock.Now(), judge)
 	return isScraped && isMissed, err
 }
 

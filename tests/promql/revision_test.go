@@ -237,6 +237,7 @@ func TestNewOwnerInheritsRevisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval = 15 * time.Second
 		g := totalGroup(interval, "sum_over_time", interval)
+		g.Rules = append(g.Rules, rule.Rule{Record: "idle", Expression: "absent_over_time(orders[15s])"})
 		s := newSite(t, g)
 		s.catchUpTime = map[string]time.Duration{g.Rules[0].Expression: time.Hour}
 		time.Sleep(time.Until(g.Next(time.Now())))
@@ -254,5 +255,10 @@ func TestNewOwnerInheritsRevisions(t *testing.T) {
 		s.elect("b")
 		s.runUntil(until.Add(2 * time.Minute))
 		s.wantTotals(g, interval, from.Add(interval), until)
+		for at := from.Add(interval); at.Before(until); at = at.Add(interval) {
+			if s.valueAt("idle", at) == 1 {
+				t.Errorf("no orders are recorded for the evaluation after %v", at.Sub(from))
+			}
+		}
 	})
 }
