@@ -15,8 +15,8 @@ const (
 	turnsOfCountersMin = 16
 	// turnIdleMax is the time without a turn after which earlier ones no longer count.
 	turnIdleMax = 48 * time.Hour
-	// silenceMin is the least time without a point after which the database that kept a series has stopped writing it.
-	silenceMin = 10 * time.Minute
+	// stoppedAfter is the least time without a point after which the database that kept a series has left it.
+	stoppedAfter = 10 * time.Minute
 )
 
 // point is a sample of a database.
@@ -60,7 +60,7 @@ func (p *pair) observe(arriving point) {
 		}
 	case p.separated != 0:
 		// The turns that showed the collision took more than two intervals of the senders.
-		if arriving.at-p.present.at > max(p.began-p.since, micros(silenceMin)) {
+		if arriving.at-p.present.at > max(p.began-p.since, micros(stoppedAfter)) {
 			*p = pair{present: arriving, other: p.present.database, began: arriving.at}
 		}
 	case isOlder:

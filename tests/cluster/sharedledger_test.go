@@ -164,10 +164,8 @@ func (s situation) results(t *testing.T, c *node.Client, prefix string, end time
 func TestSituationsOfSendersAgreeWithTheirLedger(t *testing.T) {
 	t.Parallel()
 	tokens := filepath.Join(t.TempDir(), "tokens")
-	content := "me admin " + node.Token + "\n"
-	for _, name := range []string{"acme", "globex"} {
-		content += fmt.Sprintf("%s write{customer=%[1]q} %s\n", name, customerToken(name))
-	}
+	content := fmt.Sprintf("me admin %s\nacme write{customer=\"acme\"} %s\nglobex write{customer=\"globex\"} %s\n",
+		node.Token, customerToken("acme"), customerToken("globex"))
 	must(t, os.WriteFile(tokens, []byte(content), 0o600))
 	f := form(t, 2, "TOKENS_FILE="+tokens)
 	c := f.Nodes[0].Client
