@@ -10,10 +10,11 @@ import (
 func TestNewOwnerSendsTheQueueWithoutAnEvaluation(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.handover = 3 * time.Second
-		w.fire("ended")
-		w.fire("lasts")
-		w.evaluate(1)
-		w.expect("ended fires", "lasts fires")
+		for _, name := range []string{"ended", "lasts"} { // one by one, since alerts are sent in any order
+			w.fire(name)
+			w.evaluate(1)
+			w.expect(name + " fires")
+		}
 		w.webhook.respondWith(errDown)
 		w.resolve("ended")
 		w.fire("new")
