@@ -80,7 +80,8 @@ func TestPortsRejectCallsWithoutAPermission(t *testing.T) {
 		"Queries.Scan":            "reads in Cursor.Next, see below",
 		"Running.Queries":         "returns nothing, see TestRunningQueriesAreHiddenFromRestrictedCallers",
 		"Running.Watch":           "gets the caller's own queries",
-		"Senders.Separation":      "is the decoder's lookup for a write",
+		"Senders.EntriesOf":       "is the decoder's lookup for a write",
+		"Senders.NoteApplied":     "only notes which entries the decoder has used",
 		"Statements.WriteSamples": "encodes samples that were read already",
 	}
 	withMember(t, func(m *member, series metric.Series) {
