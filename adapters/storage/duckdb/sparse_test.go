@@ -1,7 +1,9 @@
 package duckdb_test
 
 import (
+	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -95,4 +97,45 @@ func TestSparseSamplesOfOthers(t *testing.T) {
 	open(t, s, 0)
 	s.Forget()
 	queryLive("opened again", "hours")
+}
+
+// TestSingleEventsGetNoRollups flushes one sample of each series, and checks whether an hourly query reads rollups.
+func TestSingleEventsGetNoRollups(t *testing.T) {
+	t.Parallel()
+	const series, second, noon = 1200, hour / 3600, 20_000*day + 12*hour
+	f := func(name string, timeOf func(i int64) int64, wantRollups bool) {
+		t.Helper()
+		var readsRollups atomic.Bool
+		s := start(t, newNode(t, duckdb.Options{}.WithFault(func(statement string) string {
+			if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, ".hours") {
+				readsRollups.Store(true)
+			}
+			return ""
+		})))
+		open(t, s, 0)
+		var c outbound.Columns
+		for i := range int64(series) {
+			c.Keys = append(c.Keys, fmt.Sprintf(`cpu{n="%d"}`, i))
+			c.Series = append(c.Series, uint32(i))
+			c.Timestamps = append(c.Timestamps, timeOf(i))
+			c.Values = append(c.Values, 1)
+		}
+		must(t, s.Append(t.Context(), 0, c))
+		s.Cut(0, outbound.AppliedState{Index: 1, Term: 1})
+		_, err := s.Flush(t.Context(), 0)
+		must(t, err)
+		s.Forget()
+		readsRollups.Store(false)
+		count, _, err := totals(t, s, 0)
+		if count != series || readsRollups.Load() != wantRollups || err != nil {
+			t.Errorf("%s: count=%d, %v, rollups=%t, want %d, rollups=%t",
+				name, count, err, readsRollups.Load(), series, wantRollups)
+		}
+	}
+	f("a year of orders", func(i int64) int64 { return noon - i*365*day/series }, false)
+	f("three days of orders", func(i int64) int64 { return noon - i*3*day/series }, false)
+	f("the orders of one hour", func(i int64) int64 { return noon + i*hour/series }, false)
+	f("one scrape", func(int64) int64 { return noon }, true)
+	f("one scrape of each target within a minute", func(i int64) int64 { return noon + (i%60-30)*second }, true)
+	f("one scrape, and stray samples of ten other days", func(i int64) int64 { return noon - max(10-i, 0)*day }, true)
 }

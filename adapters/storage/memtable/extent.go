@@ -12,6 +12,10 @@ type Extent struct {
 	// SeriesMinutes estimates the minutes that series have samples for, summed over all series. Of a longer gap between
 	// two samples only gapMax counts, so that a stray sample makes little difference.
 	SeriesMinutes int64
+	// EventMinutes is what SeriesMinutes lacks for events. There a series' first sample covers a minute, as in a
+	// generation with a single scrape. But scraped series end together. A series that ends at another time than most
+	// has events, and the first one covers gapMax like the others.
+	EventMinutes int64
 	// Replacing is set if samples may replace others, so that EachResolved may report effects.
 	Replacing bool
 }
@@ -30,6 +34,8 @@ func ExtentOf(generations []*Generation) Extent {
 	days := daySet{last: math.MaxInt64, days: map[int64]struct{}{}}
 	for _, g := range generations {
 		e.Samples, e.Series = e.Samples+g.samples, max(e.Series, g.columns.Len())
+		ending := map[int64]int{} // series by the period of gapMax that has their newest sample
+		together := 0             // in the fullest period
 		g.columns.All(func(c *column) {
 			e.Replacing = e.Replacing || c.marked
 			e.Oldest, e.Newest = min(e.Oldest, c.oldest), max(e.Newest, c.newest.At)
@@ -40,7 +46,11 @@ func ExtentOf(generations []*Generation) Extent {
 			days.add(c.oldest)
 			days.add(c.newest.At)
 			e.SeriesMinutes += covered/minuteMicros + 1
+			period := c.newest.At / gapMax
+			ending[period]++
+			together = max(together, ending[period])
 		})
+		e.EventMinutes += int64(g.columns.Len()-together) * (gapMax/minuteMicros - 1)
 	}
 	e.Days = len(days.days)
 	return e
