@@ -137,7 +137,7 @@ bin/victoria-metrics: ## build the VictoriaMetrics that benchmarks compare with
 # Go's benchmarks measure another version with BINARY='-binary /path'.
 MEASURE = $(GO) run ./tests/bench -peer $(PEER)
 BENCHMARK = $(TEST) -timeout 30m -v -run '^$$' -benchtime 1x
-BENCH_PARTS = basic peers series loads queries hosts refresh refresh-aged everyday sql events imports archive failover
+BENCH_PARTS = basic peers series loads queries hosts refresh refresh-aged everyday sql events shop imports archive failover
 .PHONY: bench $(BENCH_PARTS:%=bench-%)
 bench: $(BENCH_PARTS:%=bench-%) ## measure the figures of docs/performance.md, in the parts below; needs an idle machine
 
@@ -181,6 +181,9 @@ bench-events: build $(PEER) ## shares and distinct counts, events with IDs besid
 	$(MEASURE) -shapes shares,shuffled -series 10000000 -rounds 3 $(BENCH)
 	$(BENCHMARK) ./tests/postgres -bench Events $(BINARY)
 	$(BENCHMARK) ./tests/e2e -bench Meters $(BINARY)
+
+bench-shop: build $(PEER) ## imported orders beside plain DuckDB, replaced hosts, and archived counters
+	$(MEASURE) -shapes shop,ended-hosts,archived-counters -orders 100000,1000000 -rounds 3 $(BENCH)
 
 bench-imports: build ## imports of files, beside PostgreSQL and VictoriaMetrics (apt install postgresql victoria-metrics)
 	$(BENCHMARK) ./tests/e2e -bench 'Import$$|Backfill$$|TableBesidePeers' $(BINARY)

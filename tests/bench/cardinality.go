@@ -29,7 +29,10 @@ var cardinalityShapes = []struct {
 	{"shuffled", measureShuffled},
 	{"otlp", measureOTLP},
 	{"quotient", measureQuotient},
+	{"shop", measureShop},
 	{"shares", measureShares},
+	{"ended-hosts", measureEndedHosts},
+	{"archived-counters", measureArchivedCounters},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
 }

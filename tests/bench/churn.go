@@ -19,6 +19,8 @@ const (
 	generationAge = 12 * time.Hour
 	// endingWaitMax covers a few rounds in which a node ends idle series.
 	endingWaitMax = 4 * time.Minute
+	// endedTogetherMin is the number of idle series from which a shard ends them.
+	endedTogetherMin = 1024
 	// activeScrapes is how often the active pods are scraped.
 	activeScrapes = 2
 )

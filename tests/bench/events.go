@@ -99,19 +99,12 @@ func (e *events) measureAll(ctx context.Context, folder, stage string, queries .
 
 // measure prints the CPU time of a query's first run, the median of its repetitions, and the peak of anonymous memory.
 func (e *events) measure(ctx context.Context, stage string, q eventQuery) (err error) {
-	used := func() time.Duration {
-		total := node.CPUOfEndedChildren(e.pids[0])
-		for _, pid := range node.WithChildren(e.pids) {
-			total += node.CPUOf(pid)
-		}
-		return total
-	}
 	peak := watchHighest(ctx, 50*time.Millisecond, e.anonymous)
 	var seconds []float64
 	for len(seconds) <= q.repetitions && err == nil {
-		before := used()
+		before := e.cpuWithChildren()
 		err = q.run(ctx)
-		seconds = append(seconds, (used() - before).Seconds())
+		seconds = append(seconds, (e.cpuWithChildren() - before).Seconds())
 	}
 	line := fmt.Sprintf("%8d events  %-8s %-12s %4d MiB %8.3f CPU-s", e.count, stage, q.name, peak()>>20, seconds[0])
 	if err != nil {

@@ -5,8 +5,8 @@
 // workload, engine.go). With -shapes it measures what Prometheus sends (package scrape, shapes.go), queries over a
 // month of that (package month, month.go), their refreshes (refresh.go), a year with an archive (package aged,
 // aged.go) and its first views (firstyear.go), many series (cardinality.go), a few scraped hosts (everyday.go), single
-// requests of the basic API (basic.go), or how costs grow with the days in a shard (history.go). docs/performance.md
-// and README.md have the results.
+// requests of the basic API (basic.go), orders and requests beside plain DuckDB (package analysis, analysis.go), or how
+// costs grow with the days in a shard (history.go). docs/performance.md and README.md have the results.
 package main
 
 import (
@@ -55,6 +55,10 @@ type options struct {
 	sizes          []int
 	scrapes, ended int
 
+	// Of the shapes in analysis.go.
+	orders []int
+	parts  []string
+
 	gigabytes float64 // of the shape history
 
 	// Of the shape everyday.
@@ -77,7 +81,7 @@ const gigabytesMax = 10
 const stepMax = 1_000
 
 func main() {
-	o := options{sizes: []int{100_000}, targets: []int{0, 5, 50}}
+	o := options{sizes: []int{100_000}, orders: []int{100_000}, parts: analysisParts, targets: []int{0, 5, 50}}
 	flag.StringVar(&o.binary, "binary", "bin/raftmetrics", "the server to measure")
 	flag.StringVar(&o.before, "before", "", "another version's binary, which is measured too")
 	flag.StringVar(&o.peer, "peer", "", "VictoriaMetrics' binary, which is measured too")
@@ -95,7 +99,7 @@ func main() {
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
 			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; "+
 			"of the shape basic, some of requests,panels,flushes; of the shapes refresh*, some of one,three,small; "+
-			"empty: all")
+			"of the shapes shop and shares, such as top,p95; empty: all")
 	flag.StringVar(&o.shapes, "shapes", "",
 		"measure these shapes of data instead: all, or a comma list of "+shapeNames())
 	flag.Float64Var(&o.scale, "scale", 1, "how many times the metrics the shapes have")
@@ -118,6 +122,15 @@ func main() {
 			o.sizes, err = parseSizes(text)
 			return err
 		})
+	flag.Func("orders", "orders of the shape shop, as a comma list (default 100000)", func(text string) (err error) {
+		o.orders, err = parseSizes(text)
+		return err
+	})
+	flag.Func("parts", "what the shapes shop, shares, ended-hosts and archived-counters measure besides later queries: "+
+		"none, or some of first,sql,console,arriving (default all)", func(text string) (err error) {
+		o.parts, err = parseParts(text)
+		return err
+	})
 	flag.IntVar(&o.scrapes, "scrapes", 12,
 		"scrapes of known series in the shapes series and restart; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")

@@ -56,8 +56,7 @@ func (t *refreshTrial) awaitEvicted(ctx context.Context) error {
 	if err := fleet.Pause(ctx, firstRoundMax); err != nil {
 		return err
 	}
-	const idleMax = 1024 // A shard does not end fewer series.
-	active := int(2*aged.LivePods*t.scale) + shards*idleMax
+	active := int(2*aged.LivePods*t.scale) + shards*endedTogetherMin
 	return onAll(t.systems, func(_ int, s *system) error {
 		if s.peer {
 			return nil
@@ -152,10 +151,16 @@ func (t *refreshTrial) loadStat(ctx context.Context) error {
 	return t.loadDashboard(ctx, month.YearStat, now, unvaried, "a day later")
 }
 
-// restartCold restarts all systems: nodes without their cached files, and VictoriaMetrics without its cached results.
+// restartCold is restartWithoutCaches with new browsers.
 func (t *refreshTrial) restartCold(ctx context.Context) error {
 	t.closeBrowsers()
 	defer t.openBrowsers()
+	return t.restartWithoutCaches(ctx)
+}
+
+// restartWithoutCaches restarts all systems: nodes without their archive's cached files, and VictoriaMetrics without
+// its cached results.
+func (t *trial) restartWithoutCaches(ctx context.Context) error {
 	removeCaches := func(dir string) error {
 		return errors.Join(os.RemoveAll(filepath.Join(dir, "archive-cache")),
 			os.RemoveAll(filepath.Join(dir, "cache", "rollupResult")))
