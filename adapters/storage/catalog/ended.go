@@ -257,6 +257,24 @@ func Union(a, b []SeriesID) []SeriesID {
 	return append(all, a...)
 }
 
+// Without returns the IDs of all that some lacks, in a new slice. All three are ascending.
+func Without(all, some []SeriesID) []SeriesID {
+	left := make([]SeriesID, 0, len(all))
+	for len(all) > 0 && len(some) > 0 {
+		if all[0] > some[0] {
+			n, _ := slices.BinarySearch(some, all[0])
+			some = some[n:]
+			continue
+		}
+		n, both := slices.BinarySearch(all, some[0])
+		left, all = append(left, all[:n]...), all[n:]
+		if both {
+			all = all[1:]
+		}
+	}
+	return append(left, all...)
+}
+
 // MayHaveEvicted reports whether the metric of a key has evicted series that may have a sample at or after a time.
 func (c *Catalog) MayHaveEvicted(key string, from int64) bool {
 	name, _, _ := strings.Cut(key, "{")

@@ -80,8 +80,7 @@ func hashTag(seed maphash.Seed, key, value string) uint64 {
 // stringArena copies strings into shared blocks, which avoids the allocator's rounding overhead per string. A block is
 // freed once none of its strings is referenced.
 type stringArena struct {
-	block    *strings.Builder
-	disabled bool // each string is allocated by itself
+	block *strings.Builder
 }
 
 // arenaBlockBytes is the size of a block.
@@ -89,7 +88,7 @@ const arenaBlockBytes = 8 << 10
 
 // clone returns a copy of text.
 func (t *stringArena) clone(text string) string {
-	if t.disabled || len(text) > arenaBlockBytes/8 {
+	if len(text) > arenaBlockBytes/8 {
 		return strings.Clone(text) // A long string could waste the rest of a block.
 	}
 	if t.block == nil || t.block.Cap()-t.block.Len() < len(text) {

@@ -95,12 +95,6 @@ func (c *Catalog) internKey(key string) (entry, error) {
 	}
 	defer clear(tags)
 	memo.tags = tags
-	return c.internParts(text, tags)
-}
-
-// internParts is internKey for the result of SplitKey.
-func (c *Catalog) internParts(text string, tags []metric.Tag) (entry, error) {
-	memo := &c.scratch.key
 	if len(tags) > metric.TagsMax {
 		return entry{}, errKey
 	}

@@ -18,7 +18,10 @@ type List struct {
 }
 
 // Parts is scratch memory for the tags of one series. The zero value is ready to use, by one goroutine.
-type Parts struct{ tags []metric.CheckedTag }
+type Parts struct {
+	tags     []metric.CheckedTag
+	position int // of the last series that was found in a Selected
+}
 
 // Len returns the ID that the next new series will get. All IDs in the list are lower.
 func (l List) Len() int {
@@ -71,7 +74,10 @@ func (l List) At(id SeriesID) (metric.Series, MetricID) { return l.Series(id), l
 
 // Series returns a series of the list.
 func (l List) Series(id SeriesID) metric.Series {
-	c, e := l.locate(id)
+	if l.isSelected(id) {
+		return l.selected.Series(id)
+	}
+	c, e := l.content, l.content.series.At(uint32(id))
 	tags := make([]metric.CheckedTag, 0, len(c.set(e.set)))
 	return metric.UncheckedSeries(c.name(e.metric), metric.UncheckedTags(c.appendTags(tags, e.set)))
 }
@@ -84,8 +90,10 @@ func (l List) Name(id MetricID) metric.Metric { return l.content.name(id) }
 
 // Tags returns a series' tags. They are valid until the next use of parts; their strings stay valid.
 func (l List) Tags(id SeriesID, parts *Parts) metric.Tags {
-	c, e := l.locate(id)
-	parts.tags = c.appendTags(parts.tags[:0], e.set)
+	if l.isSelected(id) {
+		return l.selected.Tags(id, parts)
+	}
+	parts.tags = l.content.appendTags(parts.tags[:0], l.content.series.At(uint32(id)).set)
 	return metric.UncheckedTags(parts.tags)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/calendar"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
+	"github.com/raftmetrics/raftmetrics/domain/query/reads"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
@@ -64,7 +65,7 @@ func TestEndedSeriesAreLookedUpOnce(t *testing.T) {
 		}
 	}
 	if lookups.Load() != 2 {
-		t.Errorf("%d lookups, want one for each of the two queries", lookups.Load())
+		t.Errorf("%d lookups, want one for the first query and one for the metric", lookups.Load())
 	}
 }
 
@@ -237,5 +238,51 @@ func TestReuseOfEndedSeriesFollowsTheMemory(t *testing.T) {
 		if got := p.pushdown(p.duck, q.WithMemoryBudget(short)).Groups[0].Sums[0].High; got != pods {
 			t.Errorf("with %d MiB, of which 5 are free: %v samples, want %d", queryBytes>>20, got, pods)
 		}
+	}
+}
+
+// TestOtherReadersShareTheLookupOfTheMetric has the requests of the console for imported orders.
+func TestOtherReadersShareTheLookupOfTheMetric(t *testing.T) {
+	t.Parallel()
+	p, lookups := countingPair(t, ".ended WHERE")
+	orders := samplesAt("m0", 3000, hour)
+	for i := range orders.Keys {
+		orders.Keys[i] = fmt.Sprintf(`m0{country="k%d",customer="c%d",product="p%d"}`, i%7, i%500, i/500)
+		orders.Timestamps[i] += int64(i) * hour / 10
+	}
+	p.append(orders)
+	p.evictAll()
+	p.samplesByPod(0, 20*day)
+	p.samplesByPod(0, 20*day)
+	lookups.Store(0)
+
+	name, _ := metric.New("m0")
+	customer, err := metric.NewMatchers([]metric.Tag{{Key: "customer", Value: "c17"}})
+	must(t, err)
+	for _, matchers := range []metric.Matchers{{}, customer} {
+		q := reads.Latest{Metric: name, Matchers: matchers}
+		got, _, err := p.duck.Latest(t.Context(), []shard.ID{0}, q)
+		want, _, _ := p.memory.Latest(t.Context(), []shard.ID{0}, q)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("the latest sample of %v: %v, %v, want %v", matchers, got, err, want)
+		}
+		for _, spec := range []metric.ListingSpec{
+			{Kind: metric.ListSeries},
+			{Kind: metric.ListSeries, After: `m0{country="k3",customer="c3",product="p0"}`},
+			{Kind: metric.ListTagValues, Key: "customer"},
+			{Kind: metric.ListTagValues, Key: "product", Since: metric.Timestamp(9 * day)},
+		} {
+			spec.Metric, spec.Matchers, spec.Limit = name, matchers, 20
+			listing, err := metric.NewListing(spec)
+			must(t, err)
+			got, err := p.duck.ListSeries(t.Context(), []shard.ID{0}, listing)
+			want, _ := p.memory.ListSeries(t.Context(), []shard.ID{0}, listing)
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("%+v: %q, %v, want %q", spec, got, err, want)
+			}
+		}
+	}
+	if lookups.Load() != 0 {
+		t.Errorf("%d statements have read ended series, want none", lookups.Load())
 	}
 }

@@ -27,8 +27,9 @@ func (s search) findContinued(ctx context.Context) error {
 // to be searched.
 func (t *Table) takeKnownContinued(v *View) (unknown []catalog.SeriesID) {
 	t.mu.RLock()
+	var parts catalog.Parts
 	for _, id := range v.ids {
-		if at, value, ok := t.newestOfLocked(&v.selection, id); ok && at > v.to && metric.IsFinite(value) {
+		if at, value, ok := t.newestOfLocked(&v.selection, id, &parts); ok && at > v.to && metric.IsFinite(value) {
 			v.continued[id] = true
 		}
 	}

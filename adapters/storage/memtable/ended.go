@@ -65,6 +65,7 @@ func (t *Table) evict() {
 	t.withTagKeys(func() { t.addTagKeys(removal) })
 	var key []byte
 	list := t.mu.catalog.Series()
+	t.demands.keepOnly(list)
 	removal.Evicted(func(id catalog.SeriesID) {
 		key = list.AppendKey(key[:0], id)
 		t.keys.addKey(string(key))

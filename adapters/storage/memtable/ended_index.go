@@ -23,6 +23,8 @@ type EndedIndex interface {
 	// BegunBefore is History.BegunBefore for the shard. The caller of PlanRemoval plans again if rows were removed from
 	// the file meanwhile.
 	BegunBefore(ctx context.Context, series []SeriesRef, before int64) (Begun, error)
+	// Cache returns the cache for one read that begins after the call.
+	Cache() EvictedCache
 }
 
 // EndedFilter selects rows of an EndedIndex. All bounds are inclusive.
@@ -46,6 +48,14 @@ func allEnded() EndedFilter {
 // UseIndex lets the table evict the ended series of the generations that it drops. Call it before the table is shared.
 func (t *Table) UseIndex(index EndedIndex) { t.ended = index }
 
+// evictedCache returns the cache for a read that begins after the call, or nil if the table evicts no series.
+func (t *Table) evictedCache() EvictedCache {
+	if t.ended == nil {
+		return nil
+	}
+	return t.ended.Cache()
+}
+
 // evictedAttemptsMax bounds the attempts of a read during which series are evicted or lose samples.
 const evictedAttemptsMax = 8
 
@@ -59,8 +69,9 @@ type evictedState struct {
 	retention Retention
 	hidden    map[catalog.MetricID][]Tombstone // cache: what is deleted or expired
 
-	metric  catalog.MetricID // of a selection
-	version uint64           // of its evicted series
+	metric   catalog.MetricID   // of a selection
+	version  uint64             // of its evicted series
+	resident []catalog.SeriesID // its series in the catalog
 }
 
 // evictedState returns the present state. Even the appending goroutine needs the lock, since flushes drop deletions.
@@ -81,7 +92,7 @@ func (t *Table) evictedStateOfLocked(s *selection) *evictedState {
 		return nil
 	}
 	state := t.evictedStateLocked()
-	state.metric, state.version = s.metric, s.evicted.Version
+	state.metric, state.version, state.resident = s.metric, s.evicted.Version, s.all
 	return state
 }
 
@@ -164,9 +175,10 @@ func (t *Table) scanMatching(ctx context.Context, state *evictedState, filter En
 }
 
 // newestOfLocked returns the newest sample of a selected series, unless it has none or was evicted after the selection.
-func (t *Table) newestOfLocked(s *selection, id catalog.SeriesID) (at int64, value float64, ok bool) {
+func (t *Table) newestOfLocked(s *selection, id catalog.SeriesID, parts *catalog.Parts,
+) (at int64, value float64, ok bool) {
 	if s.selected == nil || t.mu.catalog.Series().Has(id) {
 		return t.mu.catalog.Newest(id)
 	}
-	return s.selected.Newest(id)
+	return s.selected.Newest(id, parts)
 }

@@ -44,6 +44,7 @@ func (t *Table) newest(ctx context.Context, q reads.Latest) (newestFound, error)
 		var s selection
 		var state *evictedState
 		var candidates newestTies
+		cache := t.evictedCache()
 		err := t.selectSeries(ctx, q.Metric, q.Matchers, func(selected selection) {
 			s = selected
 			state = t.evictedStateOfLocked(&s)
@@ -64,7 +65,11 @@ func (t *Table) newest(ctx context.Context, q reads.Latest) (newestFound, error)
 			return newestFound{}, reads.ErrNeedsSlot
 		}
 		read = state
-		if evicted, err = t.newestEvicted(ctx, state, q.Matchers, n.least()); err != nil {
+		evicted, err = t.newestEvicted(ctx, evictedQuery{
+			state: state, cache: cache, evicted: s.evicted, matchers: q.Matchers,
+			lifetimes: metric.Interval{From: n.least(), To: metric.AllTime.To},
+		})
+		if err != nil {
 			return newestFound{}, err
 		}
 	}
@@ -108,34 +113,6 @@ func (n *newestFound) add(other newestFound) {
 	if other.found && (!n.found || other.sample.NewerThan(n.sample)) {
 		n.sample, n.found = other.sample, true
 	}
-}
-
-// newestEvicted is newest for the evicted series whose newest sample is at or after a time.
-func (t *Table) newestEvicted(
-	ctx context.Context, state *evictedState, matchers metric.Matchers, from int64,
-) (newestFound, error) {
-	n := newestFound{ended: beforeAll}
-	var best catalog.Row
-	filter := state.filter()
-	filter.LastFrom = from
-	err := t.scanMatching(ctx, state, filter, matchers, func(row catalog.Row, _ []metric.Tag) error {
-		switch {
-		case !metric.IsFinite(row.Value):
-			n.ended = max(n.ended, metric.Timestamp(row.Last))
-		case !n.found || row.Last > best.Last || row.Last == best.Last && row.Key > best.Key:
-			best, n.found = row, true
-		}
-		return nil
-	})
-	if err != nil || !n.found {
-		return n, err
-	}
-	series, err := metric.ParseSeriesKey(best.Key)
-	if err != nil {
-		return n, err
-	}
-	n.sample, err = metric.NewSample(series, metric.Timestamp(best.Last), best.Value)
-	return n, err
 }
 
 // newestTies is the result of newestLocked.

@@ -70,8 +70,9 @@ func (t *Table) viewBeside(ctx context.Context, v *View, q aggregate.Query) (pas
 func (t *Table) takeKnownLeads(v *View) (missing []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	var parts catalog.Parts
 	for _, id := range v.ids {
-		at, value, ok := t.newestOfLocked(&v.selection, id)
+		at, value, ok := t.newestOfLocked(&v.selection, id, &parts)
 		switch {
 		case !ok && !t.mu.catalog.Series().Has(id): // It may have been evicted after the view was taken.
 			missing = append(missing, id)
@@ -111,8 +112,9 @@ func (v *View) AddLeads(b *aggregate.Builder) error {
 func (t *Table) notBefore(v *View, ids []catalog.SeriesID, at int64) (newer []catalog.SeriesID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	var parts catalog.Parts
 	for _, id := range ids {
-		if newest, _, ok := t.newestOfLocked(&v.selection, id); ok && newest >= at ||
+		if newest, _, ok := t.newestOfLocked(&v.selection, id, &parts); ok && newest >= at ||
 			!ok && !t.mu.catalog.Series().Has(id) {
 			newer = append(newer, id)
 		}

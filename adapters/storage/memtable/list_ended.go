@@ -26,6 +26,7 @@ func (r *lister) addEvicted(ctx context.Context) error {
 	if l.Before() != 0 {
 		filter.FirstTo = int64(l.Before()) - 1
 	}
+	cache := r.table.evictedCache()
 	state, metrics := r.evictedMetrics(filter.LastFrom)
 	onlyNames := l.Kind() == metric.ListMetrics && l.Matchers().IsZero()
 	for id, e := range metrics {
@@ -41,22 +42,27 @@ func (r *lister) addEvicted(ctx context.Context) error {
 	if len(metrics) == 0 {
 		return nil
 	}
+	var cached *evictedQuery // A listing of many metrics would fill the cache with series that no query needs.
 	if len(metrics) == 1 {
 		filter.Metrics = slices.Collect(maps.Keys(metrics))
+		state.metric = filter.Metrics[0]
+		cached = &evictedQuery{
+			state: state, cache: cache, evicted: metrics[state.metric], matchers: l.Matchers(),
+			lifetimes: metric.Interval{From: filter.LastFrom, To: filter.FirstTo},
+		}
 	}
 	if l.Kind() == metric.ListTagValues {
 		filter.Contains = []string{startOfTag(l.Key())}
 	}
 	if l.Kind() == metric.ListTagKeys && len(metrics) == 1 {
-		state.metric = filter.Metrics[0]
 		if done, err := r.addKnownKeys(ctx, state, metrics[state.metric]); done || err != nil {
 			return err
 		}
 	}
-	postponed, err := r.addRows(ctx, state, filter, metrics)
+	postponed, err := r.addRows(ctx, state, filter, metrics, cached)
 	for i := 0; i < len(postponed) && err == nil; i++ {
 		filter.IDFrom, filter.IDTo = postponed[i], postponed[i]+(undecidedMax-1)
-		_, err = r.addRows(ctx, state, filter, metrics)
+		_, err = r.addRows(ctx, state, filter, metrics, nil)
 	}
 	return err
 }
@@ -83,9 +89,10 @@ func (r *lister) addKnownKeys(ctx context.Context, state *evictedState, e catalo
 
 // addRows adds the items of the evicted series of metrics that filter selects. The history cannot be read during a
 // scan, so it postpones the undecided rows beyond undecidedMax. It returns the starts of the ranges of undecidedMax IDs
-// that have such rows.
+// that have such rows. cached, unless nil, selects the same series as filter.
 func (r *lister) addRows(
 	ctx context.Context, state *evictedState, filter EndedFilter, metrics map[catalog.MetricID]catalog.Evicted,
+	cached *evictedQuery,
 ) ([]catalog.SeriesID, error) {
 	var undecided []catalog.Row // Row.First is only a bound.
 	postponed := map[catalog.SeriesID]struct{}{}
@@ -105,20 +112,24 @@ func (r *lister) addRows(
 			postponed[row.ID-row.ID%undecidedMax] = struct{}{}
 		}
 	}
+	addUntilEnough := func(row catalog.Row, tags []metric.Tag) error {
+		add(row, tags)
+		if r.tagKeys != nil && !slices.ContainsFunc(r.tagKeys, r.items.needs) {
+			return errEnough
+		}
+		return nil
+	}
 	var err error
 	if l := r.listing; l.Kind() == metric.ListMetrics && l.Matchers().IsZero() {
-		err = r.table.scan(ctx, state, filter, func(row catalog.Row) error {
-			add(row, nil)
-			return nil
-		})
+		err = r.table.scan(ctx, state, filter, func(row catalog.Row) error { return addUntilEnough(row, nil) })
 	} else {
-		err = r.table.scanMatching(ctx, state, filter, l.Matchers(), func(row catalog.Row, tags []metric.Tag) error {
-			add(row, tags)
-			if r.tagKeys != nil && !slices.ContainsFunc(r.tagKeys, r.items.needs) {
-				return errEnough
-			}
-			return nil
-		})
+		isCached := false
+		if cached != nil {
+			isCached, err = r.eachCached(ctx, cached, addUntilEnough)
+		}
+		if !isCached && err == nil {
+			err = r.table.scanMatching(ctx, state, filter, l.Matchers(), addUntilEnough)
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -56,8 +56,9 @@ func (s search) takeActive() {
 	v.neighbours = neighbours{ids: active[:0], all: make([]aggregate.Neighbours, len(active))}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+	var parts catalog.Parts
 	for _, id := range active {
-		at, value, ok := t.newestOfLocked(&v.selection, id)
+		at, value, ok := t.newestOfLocked(&v.selection, id, &parts)
 		if ok && at < v.from && metric.IsStale(value) && !hold.IsRecent(metric.Timestamp(at)) {
 			continue
 		}

@@ -21,8 +21,9 @@ type newestSample struct {
 func (t *Table) takeNewestLocked(s *selection, from, to int64) []newestSample {
 	found := make([]newestSample, 0, len(s.ids))
 	var rest []catalog.SeriesID
+	var parts catalog.Parts
 	for _, id := range s.ids {
-		at, value, ok := t.newestOfLocked(s, id)
+		at, value, ok := t.newestOfLocked(s, id, &parts)
 		switch {
 		case !ok || at < from:
 		case at > to || rawdata.RecordTime(at, value) < at:

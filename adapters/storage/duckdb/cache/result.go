@@ -27,6 +27,8 @@ const (
 	trialDivisor = 32
 	// Brief results are kept only for repeated queries, take at most 1/briefDivisor, and evict no longer ones.
 	briefDivisor = 8
+	// The evicted series of whole metrics take at most 1/evictedDivisor.
+	evictedDivisor = 2
 	// missedMax bounds the queries that the cache remembers without having their results.
 	missedMax = 1 << 15
 )
@@ -58,7 +60,7 @@ type share struct {
 // results is what the cache knows of results. Its lock guards them.
 type results struct {
 	repeated, onTrial share
-	brief             share
+	brief, evicted    share
 	requests          uint64
 	missed            map[uint64]request // the last one that found nothing, by the hash of its key
 }
@@ -110,12 +112,13 @@ func (c *Cache) GetResult(key Key, phase int64, files int) Lookup {
 	return l
 }
 
-// PutResult replaces the result of a lookup, if there is room.
-func (c *Cache) PutResult(l *Lookup, r Result) {
+// PutResult replaces the result of a lookup, and reports whether there was room.
+func (c *Cache) PutResult(l *Lookup, r Result) bool {
 	b := &resultBlock{Result: r, bytes: r.Value.Bytes() + int64(len(l.key.Query)) + 3*blockBytes}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.admit(l, b)
+	return c.resultOf(l.key) == b
 }
 
 // admit adds the result of a lookup if its share has room. Here and below, the caller holds the lock.
@@ -164,6 +167,8 @@ func (c *Cache) evictBlocksFor(bytes int64) bool {
 // shareOf returns the share for the result of a lookup, and its limit.
 func (c *Cache) shareOf(l *Lookup) (_ *share, bytesMax int64) {
 	switch {
+	case l.key.AllEvicted:
+		return &c.mu.results.evicted, c.bytesMax / evictedDivisor
 	case l.key.Brief && l.IsRepeated():
 		return &c.mu.results.brief, c.bytesMax / briefDivisor
 	case l.key.Brief:
