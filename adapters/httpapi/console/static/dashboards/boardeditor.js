@@ -1,4 +1,4 @@
-// Editing a saved dashboard in place. Each change is saved at once, on top of the latest revision.
+// Editing a saved dashboard in place. Each change is saved at once, on top of the latest revision, and can be undone.
 
 import { request } from "../base/api.js";
 import { dialog, el, field } from "../widgets/dom.js";
@@ -7,6 +7,7 @@ import { editPanel } from "./paneleditor.js";
 import {
   dashboardAddress, dashboardPath, indexOfChart, renameDashboard, rowOf, sameRow, saveAs, updateDashboard,
 } from "./saved.js";
+import { Conflict, describe, histories, record, reverted } from "./undo.js";
 import { editVariables } from "./variableeditor.js";
 
 const button = (text, onclick, label) =>
@@ -25,6 +26,7 @@ export function createDashboard(original, parameters) {
   const name = nameInput(original && `My ${original.name}`);
   const onSubmit = async () => {
     const saved = await saveAs(name.value.trim(), original ?? {});
+    histories.delete(saved.name); // of a former dashboard with this name
     location.hash = addressWith(saved.name, parameters);
   };
   dialog({ title: original ? "Save an editable copy" : "New dashboard", action: "Create", onSubmit },
@@ -38,12 +40,27 @@ export class BoardEditor {
     this.toggle = button("Edit the dashboard", () => this.setEditing(this.bar.hidden));
     this.add = button("Add a panel", () => this.editPanel(null));
     for (const control of [this.toggle, this.add]) control.classList.add("needs-admin");
+    this.undoButton = button("Undo", () => this.undo());
     this.bar = el("div", { class: "row wrap editor-bar needs-admin", hidden: true },
       button("Variables", () => editVariables(board, (edit) => this.save(edit))),
       button("Markers", () => editMarkers(board, (edit) => this.save(edit))),
       button("Share", () => editSharing(board, (edit) => this.save(edit))),
       button("Rename", () => this.rename()),
-      button("Delete the dashboard", () => this.confirmDeletion()), this.status);
+      button("Delete the dashboard", () => this.confirmDeletion()), this.undoButton, this.status);
+  }
+
+  // steps returns the edits that can be undone, the newest last. They outlast a visit to another page, and a renaming.
+  get steps() {
+    const { name } = this.board.dashboard;
+    this.history ??= histories.get(name) ?? histories.set(name, []).get(name);
+    return this.history;
+  }
+
+  // updateUndo keeps the button focusable, since its last use leaves the focus there.
+  updateUndo() {
+    const step = this.steps.at(-1);
+    this.undoButton.ariaDisabled = step === undefined ? "true" : null;
+    this.undoButton.title = step === undefined ? "There is no edit to undo" : `Undo ${describe(step)}`;
   }
 
   // setAvailable hides the editor while the grid is hidden.
@@ -57,6 +74,7 @@ export class BoardEditor {
     this.bar.hidden = !editing;
     this.toggle.textContent = editing ? "Done" : "Edit the dashboard";
     this.board.grid.root.classList.toggle("editing", editing);
+    this.updateUndo();
   }
 
   // equip gives the panel at index i its tools.
@@ -75,18 +93,49 @@ export class BoardEditor {
     ].filter(Boolean));
   }
 
-  // save applies edit as updateDashboard does. The page then shows the latest revision, also if the change failed.
+  // save stores an edit that can be undone.
   async save(edit) {
+    record(this.steps, await this.store(edit));
+    this.updateUndo();
+  }
+
+  // store applies edit as updateDashboard does, and returns the revisions before and after it. The page then shows the
+  // latest revision, also if the change failed.
+  async store(edit) {
     let latest = this.board.dashboard;
     this.status.replaceChildren();
     try {
-      latest = await updateDashboard(latest.name, (dashboard) => {
+      const after = await updateDashboard(latest.name, (dashboard) => {
         if (dashboard.revision === 0) throw new Error("Somebody else renamed or deleted this dashboard.");
         latest = dashboard;
         return edit(dashboard);
       });
+      const before = latest;
+      latest = after;
+      return { before, after };
     } finally {
       if (latest.revision !== this.board.dashboard.revision) this.board.adopt(latest);
+    }
+  }
+
+  // undo reverts the newest step. After a conflict that step is dropped, so that the earlier ones stay within reach.
+  async undo() {
+    const { steps } = this;
+    const step = steps.at(-1);
+    if (step === undefined || this.saving) return;
+    this.saving = true;
+    const drop = () => steps.includes(step) && steps.splice(steps.indexOf(step), 1);
+    try {
+      if (step.formerName === undefined) await this.store((latest) => reverted(step, latest));
+      else await this.moveTo(step.formerName);
+      drop();
+      this.status.replaceChildren(`Undid ${describe(step)}.`);
+    } catch (failure) {
+      if (failure instanceof Conflict) drop();
+      this.report(failure);
+    } finally {
+      this.saving = false;
+      this.updateUndo();
     }
   }
 
@@ -98,7 +147,7 @@ export class BoardEditor {
     let focused = index;
     try {
       await this.save(({ charts: before }) => {
-        const at = chart === null ? index : indexOfChart(before, chart, index);
+        const at = indexOfChart(before, chart, index);
         if (at < 0) throw new Error("Somebody else changed or removed this panel. This is the latest revision.");
         const [charts, to] = rearrange(before, at);
         focused = to;
@@ -131,9 +180,7 @@ export class BoardEditor {
 
   async remove({ saved, link }, index) {
     const removed = await this.change(saved, index, "Remove the panel", (charts, at) => [charts.toSpliced(at, 1), at]);
-    if (!removed) return;
-    const undo = () => this.change(null, index, "Edit the panel", (charts, at) => [charts.toSpliced(at, 0, saved), at]);
-    this.status.replaceChildren(`Removed “${link.textContent}”. `, button("Undo", undo));
+    if (removed) this.status.replaceChildren(`Removed “${link.textContent}”.`);
   }
 
   // editPanel opens the editor for a chart, or for a new one if that is null. If somebody else changed the chart, the
@@ -152,13 +199,22 @@ export class BoardEditor {
     editPanel(chart, this.board, onSave).addEventListener("close", refocus);
   }
 
+  // moveTo renames the dashboard, and opens it with its history under that name.
+  async moveTo(name) {
+    const { steps, board: { dashboard, parameters } } = this;
+    await renameDashboard(dashboard.name, name);
+    histories.delete(dashboard.name);
+    histories.set(name, steps);
+    location.replace(addressWith(name, parameters));
+  }
+
   rename() {
-    const { board } = this;
-    const input = nameInput(board.dashboard.name);
+    const input = nameInput(this.board.dashboard.name);
     const onSubmit = async () => {
       const name = input.value.trim();
-      await renameDashboard(board.dashboard.name, name);
-      location.replace(addressWith(name, board.parameters));
+      const formerName = this.board.dashboard.name;
+      await this.moveTo(name);
+      if (name !== formerName) record(this.steps, { formerName });
     };
     dialog({ title: "Rename the dashboard", action: "Save", onSubmit },
       field("Name", input), el("p", { class: "soft" }, "Links with the old name stop working."));
@@ -169,6 +225,7 @@ export class BoardEditor {
     const { name } = this.board.dashboard;
     const onSubmit = async () => {
       await request(dashboardPath(name), { method: "DELETE" });
+      histories.delete(name);
       location.hash = "#/dashboards";
     };
     dialog({ title: "Delete the dashboard", action: "Delete", onSubmit },
