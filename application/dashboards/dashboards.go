@@ -2,6 +2,7 @@
 package dashboards
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,14 +20,15 @@ const kind = "dashboard"
 type Service struct {
 	documents outbound.Documents
 	memory    aggregate.MemoryBudget
+	cluster   Cluster
 	decoding  chan struct{} // has a value during a read
 }
 
 var _ inbound.Dashboards = (*Service)(nil)
 
 // New returns a service that stores dashboards in documents, and charges memory with those that it reads.
-func New(documents outbound.Documents, memory aggregate.MemoryBudget) *Service {
-	return &Service{documents: documents, memory: memory, decoding: make(chan struct{}, 1)}
+func New(documents outbound.Documents, memory aggregate.MemoryBudget, cluster Cluster) *Service {
+	return &Service{documents: documents, memory: memory, cluster: cluster, decoding: make(chan struct{}, 1)}
 }
 
 // EachDashboard implements inbound.Dashboards.
@@ -175,7 +177,7 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := checkSharing(d); err != nil {
+	if err := cmp.Or(checkSharing(d), checkLevel(d, s.cluster.FormatLevel())); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	d.Imported = d.Imported || usesImportedFields(d)

@@ -22,7 +22,7 @@ func newService(t *testing.T) (*dashboards.Service, *outboundmock.MockDocumentsM
 	t.Helper()
 	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 	documents.EXPECT().Sizes(kind).Return(map[string]int{"team": len(stored.Content)}, nil).AnyTimes()
-	return dashboards.New(documents, &budget{limit: 1 << 20}), documents.EXPECT()
+	return dashboards.New(documents, &budget{limit: 1 << 20}, lowestLevel), documents.EXPECT()
 }
 
 // The stored form is released, so it is spelled out.

@@ -47,7 +47,7 @@ func TestListingHoldsTheMemoryOfOneDashboard(t *testing.T) {
 		expect.Sizes(kind).Return(map[string]int{"a": 10, "removed": 10, "z": 1000}, nil).AnyTimes()
 		expect.Get(kind, "removed").Return(outbound.Document{}, fault.New(fault.NotFound, "document_unknown", ""))
 		expect.Get(kind, gomock.Any()).Return(stored, nil).Times(3)
-		s := dashboards.New(documents, &budget{limit: 1000 * inbound.DashboardMemoryFactor})
+		s := dashboards.New(documents, &budget{limit: 1000 * inbound.DashboardMemoryFactor}, lowestLevel)
 
 		ctx, cancel := context.WithCancel(t.Context())
 		if all, err := list(ctx, s); len(all) != 2 || err != nil {
@@ -73,7 +73,8 @@ func TestReplacementDoesNotCompeteWithItself(t *testing.T) {
 	expect.Sizes(kind).Return(map[string]int{team.Name: len(stored.Content)}, nil)
 	expect.Get(kind, team.Name).Return(stored, nil)
 	expect.Put(gomock.Any(), stored)
-	if _, err := dashboards.New(documents, &budget{limit: 0}).SetDashboard(t.Context(), team); err != nil {
+	s := dashboards.New(documents, &budget{limit: 0}, lowestLevel)
+	if _, err := s.SetDashboard(t.Context(), team); err != nil {
 		t.Error(err)
 	}
 }

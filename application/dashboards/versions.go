@@ -16,14 +16,22 @@ func versionOf(d inbound.Dashboard) int {
 		version = 2
 	}
 	for _, c := range d.Charts {
-		first, _ := url.ParseQuery(c.Queries) // skips what is malformed
-		version = max(version, versionOfQuery(first))
-		for _, query := range first["also"] {
-			further, _ := url.ParseQuery(query)
-			version = max(version, versionOfQuery(further))
+		for _, query := range queriesOf(c) {
+			version = max(version, versionOfQuery(query))
 		}
 	}
 	return version
+}
+
+// queriesOf returns the parameters of each query of a chart.
+func queriesOf(c inbound.Chart) []url.Values {
+	first, _ := url.ParseQuery(c.Queries) // skips what is malformed
+	queries := []url.Values{first}
+	for _, query := range first["also"] {
+		further, _ := url.ParseQuery(query)
+		queries = append(queries, further)
+	}
+	return queries
 }
 
 var parametersOfVersion2 = []string{"bar", "columns", "decimals", "figures", "levels", "own_range", "ref"}

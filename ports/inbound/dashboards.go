@@ -137,7 +137,8 @@ type Dashboards interface {
 	// AnyRevision. Nil Variables keep the stored ones, and an empty slice removes them. It returns what is stored.
 	// A change of one revision of an imported dashboard must have Imported set. It keeps Omitted if that is nil.
 	// Nil Markers and a nil SharedWith keep the stored ones, and empty ones remove them.
-	// Errors are Invalid (invalid_argument), and those of outbound.Documents.Put.
+	// Errors are Invalid (invalid_argument), Conflict (upgrade_needed) for a spelling of variables that needs
+	// cluster.VariablesLevel, and those of outbound.Documents.Put.
 	SetDashboard(ctx context.Context, d Dashboard) (Dashboard, error)
 	// RemoveDashboard removes a dashboard, or returns NotFound (document_unknown).
 	RemoveDashboard(ctx context.Context, name string) error

@@ -21,7 +21,7 @@ import (
 var (
 	queryNames = strings.Fields(
 		"mode metric agg by hold part of events promql sql unit legend reduce mappings step scrape " +
-			"mirror unstacked listed decimals levels ref filter",
+			"mirror unstacked listed decimals levels ref filter parameters",
 	)
 	chartNames = strings.Fields("span from to window refresh top axis zone view min max style stack thresholds text " +
 		"empty caption shares merge bar columns figures own_range compare also title")

@@ -17,11 +17,17 @@ interface Query {
   filters: string[];
   promql: string;
   sql: string;
+  /** The values of $1, $2 and so on in sql, as a JSON array. */
+  parameters: string;
+  /** The names of the dashboard's variables, while a panel is edited. No URL has them. */
+  variables?: string[];
   unit: string;
   /** How a stat reduces a range query; see reduce.js. */
   reduce: string;
   /** The minimum step of an imported panel. */
   step: string;
+  /** The scrape interval that an imported panel assumes. */
+  scrape: string;
   /** The variables whose All the expression has as a fixed list; see allvalues.js. */
   listed: string;
   /** "1" scales a stack to 100 %, and gives a ranking the shares of its total. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { fillChart } from "../../../adapters/httpapi/console/static/query/fillchart.js";
 import { queries, read } from "../../../adapters/httpapi/console/static/query/query.js";
-import { fillChart } from "../../../adapters/httpapi/console/static/query/variables.js";
 
 test("all queries of a panel get the time range that its dashboard has resolved", () => {
   const chart = fillChart(read("metric=a&also=metric%3Db%26filter%3Dhost%3D$h"), new Map([["h", ["x"]]]));

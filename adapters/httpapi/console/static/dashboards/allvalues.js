@@ -5,8 +5,9 @@
 import { enclosing } from "../promql/joins.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { quoteLabel } from "../promql/selector.js";
+import { fillChart } from "../query/fillchart.js";
 import { queries, together } from "../query/query.js";
-import { fillChart, fillPlain, namesIn } from "../query/variables.js";
+import { fillPlain, isAll, namesIn, withoutAll } from "../query/variables.js";
 
 /**
  * @typedef {{ kind: string, text: string, scope: string }} Token
@@ -14,7 +15,7 @@ import { fillChart, fillPlain, namesIn } from "../query/variables.js";
  * @typedef {{ metric: string, matchers: Matcher[], first: number, last: number }} Selector with its tokens' indexes
  */
 
-const wholeVariable = /^(["'`])\$(?:\w+|\{\w+(?::(?:regex|pipe))?\})\1$/;
+const wholeVariable = /^(["'`])\$(?:\w+|\{\w+(?::(?:regex|pipe|optional|pattern))?\})\1$/;
 
 /**
  * detachChart is fillChart for such a query. Its field listed names the variables for which a list had to stay.
@@ -25,7 +26,7 @@ const wholeVariable = /^(["'`])\$(?:\w+|\{\w+(?::(?:regex|pipe))?\})\1$/;
 export function detachChart(chart, chosen) {
   return fillChart(together(queries(chart).map((/** @type {Query} */ query) => {
     const promql = resolveAll(query.promql, chosen);
-    const names = [...new Set(namesIn([promql, ...query.filters, query.part].join("\n")))];
+    const names = [...new Set(namesIn([promql, ...withoutAll(query.filters, chosen), query.part].join("\n")))];
     const listed = names.filter((name) => chosen.get(name)?.allOf).map((name) => `$${name}`);
     return { ...query, promql, listed: listed.join(", ") || query.listed };
   })), chosen);
@@ -58,7 +59,8 @@ function resolveAll(promql, chosen) {
         operand.last.text += ` and on (${matcher.key.text}) ${offered})`;
       }
       matcher.operator.text = "=~";
-      matcher.value.text = pattern === "" ? '".+"' : `${JSON.stringify(pattern)}, ${matcher.key.text}!=""`;
+      const any = offer.includesMissing ? '".*"' : '".+"';
+      matcher.value.text = pattern === "" ? any : `${JSON.stringify(pattern)}, ${matcher.key.text}!=""`;
     }
   }
   return all.map((token) => token?.text).join("");
@@ -81,7 +83,8 @@ function offerOf({ key, operator, value }, chosen) {
   const isSameLabel = quoteLabel(fillPlain(variable.label, chosen)) === key.text && key.text !== "__name__";
   if (pattern === undefined || !isSameLabel) return undefined;
   const source = selectorsOf(significant(tokenize(variable.match))).at(0);
-  return source === undefined && variable.match.trim() !== "" ? undefined : { variable, pattern, source };
+  if (source === undefined && variable.match.trim() !== "") return undefined;
+  return { variable, pattern, source, includesMissing: value.text.includes(":optional}") && isAll(values) };
 }
 
 /**

@@ -4,6 +4,7 @@ import { isPeriod } from "../base/calendartime.js";
 import { duration, moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { parseColumns } from "../query/columns.js";
+import { fillChart, undefinedIn } from "../query/fillchart.js";
 import { measureExtent, overAllData } from "../query/fit.js";
 import { bothPeriods } from "../query/lines.js";
 import { drawingOf } from "../query/look.js";
@@ -13,7 +14,7 @@ import {
 import { isOpen, rangeNameOf, resolved } from "../query/range.js";
 import { subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";
-import { choicesText, fillChart, fillTitle, undefinedIn } from "../query/variables.js";
+import { choicesText, fillTitle } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
 import { el, keepFocus, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";

@@ -33,7 +33,7 @@ export function editPanel(saved, board, onSave) {
   const thresholds = new ThresholdEditor(chart.thresholds, { unit: chart.unit });
   const preview = new Preview(board);
   const common = () => ({ view: chart.view, window: chart.window, ...ranges.all.get(time.range) });
-  const list = new PanelQueries(chart, common, (before) => {
+  const list = new PanelQueries(chart, () => ({ ...common(), variables: [...board.chosen.keys()] }), (before) => {
     const look = lookAfterEdit(before.filter(hasInput), drafts.filter(hasInput));
     drawing.look = lookOf({ ...looks[drawing.look], ...look });
     element.querySelector("[name=look]").value = drawing.look;

@@ -4,6 +4,7 @@
 import { languages } from "../query/languages.js";
 import { decimalsChoices } from "../query/look.js";
 import { another, queries, queriesMax } from "../query/query.js";
+import { hasReference } from "../query/references.js";
 import { endedOfQuery, inMode, noQuerySettings } from "../query/settings.js";
 import { withSpacing } from "../query/spacing.js";
 import { el, field, keepFocus, options } from "../widgets/dom.js";
@@ -29,7 +30,8 @@ export class PanelQueries {
 
   /**
    * @param {Query} chart
-   * @param {() => Partial<Query>} shared returns the view, the window and the time range as they are edited
+   * @param {() => Partial<Query>} shared returns the view, the window and the time range as they are edited, and the
+   *   names of the dashboard's variables
    * @param {(before: Query[]) => void} onChange
    */
   constructor(chart, shared, onChange) {
@@ -84,7 +86,10 @@ export class PanelQueries {
    * @param {Query["mode"]} mode
    */
   async switchLanguage(draft, mode) {
-    const { spacing, formSpacing } = await withSpacing({ ...draft, ...this.#shared() });
+    const shared = this.#shared();
+    // The translation must suit any choice, so its samples are measured without the filters that depend on one.
+    const filters = draft.filters.filter((text) => !hasReference(text, shared.variables ?? []));
+    const { spacing, formSpacing } = await withSpacing({ ...draft, ...shared, filters });
     this.change(() => {
       Object.assign(draft, inMode([{ ...draft, ...this.#shared(), spacing, formSpacing }], 0, mode));
       this.#chosen.delete(draft);

@@ -56,8 +56,9 @@ export function editVariables(board, save) {
   board.dashboard.variables.forEach((variable) => append(variable));
   boardDialog("Variables", onSubmit,
     el("p", {}, "A variable offers the values of a label. Use it in titles, in filters, and in PromQL as ",
-      el("code", {}, `instance=~"$host"`), ". A selector narrows the values on offer, and may use the variables ",
-      "above it. ", !board.dashboard.imported && "It does not narrow queries: “All” matches any value."),
+      el("code", {}, `instance=~"$host"`), ". In SQL, write ", el("code", {}, "$filter(instance, $host)"),
+      ". A selector narrows the values on offer, and may use the variables above it. ",
+      !board.dashboard.imported && "It does not narrow queries: “All” matches any value."),
     list, el("div", {}, add));
 }
 

@@ -9,7 +9,10 @@ export const groupLabels = ({ by }) => by.split(",").map((key) => key.trim()).fi
 // quoteLabel quotes a label's name where PromQL needs that.
 export const quoteLabel = (name) => (/^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name));
 
-export const matcher = ({ key, comparison, value }) => `${quoteLabel(key)}${comparison}${JSON.stringify(value)}`;
+// quoteText returns a string of PromQL. It hides the $ of what looks like $__range, which is substituted later.
+export const quoteText = (text) => JSON.stringify(text).replace(/\$(?=\{?__)/g, "\\x24");
+
+export const matcher = ({ key, comparison, value }) => `${quoteLabel(key)}${comparison}${quoteText(value)}`;
 
 // anyOf returns a regular expression that matches exactly these strings.
 export const anyOf = (values) => [...new Set(values)].map((v) => v.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
@@ -52,7 +55,7 @@ export function selectorsIn(promql) {
 // selectorsInSQL returns a selector for each table of a statement, and those in its calls of promql() and aggregate().
 export function selectorsInSQL(sql) {
   const sources =
-    /\b(?:from|join)\s+(?:(promql|aggregate)\(\s*'((?:[^']|'')*)'|"((?:[^"]|"")+)"|([a-z_]\w*)\b(?!\s*\())/gi;
+    /\b(?:from|join)\s+(?:\$?(promql|aggregate)\(\s*'((?:[^']|'')*)'|"((?:[^"]|"")+)"|([a-z_]\w*)\b(?!\s*\())/gi;
   return [...sql.matchAll(sources)].flatMap(([, called, argument, quoted, plain]) => {
     const text = argument?.replaceAll("''", "'") ?? plain ?? quoted.replaceAll('""', '"');
     return called?.toLowerCase() === "promql" ? selectorsIn(text) : selectorOf({ metric: text, filters: [] });

@@ -28,6 +28,7 @@ const queryDefaults = {
   unit: "", legend: "",
   reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", listed: "", // of imported panels
   decimals: "", levels: "", ref: "",
+  parameters: "",
 };
 const chartDefaults = {
   span: "1h", from: "", to: "", window: "auto", refresh: "", top: "", axis: "", zone: "local",

@@ -48,8 +48,10 @@ export function endedOfChart(before, after) {
  */
 export function inMode(all, i, mode) {
   const query = all[i];
+  // A translation from Explore, or from an earlier version, takes the variables for text.
+  const translated = translatedView(query) ?? translatedView({ ...query, variables: [] });
   /** @type {Query} */
-  const before = translatedView(query) === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
+  const before = translated === undefined ? query : { ...query, mode: "form", [query.mode]: "" };
   const next = { ...before, mode };
   const translates = !hasInput(next) && query.metric !== "";
   const origin = translates ? asForm(next) : next;

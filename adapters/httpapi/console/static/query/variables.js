@@ -2,11 +2,12 @@
 // chosen values; an empty list means all values. Those of an imported variable have the properties of Values in
 // types.d.ts.
 
+import { parseFilter } from "../promql/filter.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { anyOf } from "../promql/selector.js";
-import { parseFilter, queries, together } from "./query.js";
+import { filterText } from "./request.js";
 
-const reference = /\$(?:\{([A-Za-z]\w*)(?::(regex|pipe|csv|raw|text|value))?\}|([A-Za-z]\w*))/g;
+const reference = /\$(?:\{([A-Za-z]\w*)(?::(regex|pipe|csv|raw|text|value|optional|pattern))?\}|([A-Za-z]\w*))/g;
 const regexOperators = new Map([["=", "=~"], ["!=", "!~"]]);
 
 // chosenIn reads the values of variables from the parameters of a URL.
@@ -14,25 +15,48 @@ export function chosenIn(parameters, variables) {
   return new Map(variables.map(({ name }) => [name, [...new Set(parameters.getAll(`var-${name}`))].filter(Boolean)]));
 }
 
-// parts splits text into literal strings and, for each reference to a variable, the array of its values.
-function parts(text, chosen) {
+// splitReferences splits text into literal strings and the name and format of each reference to one of these variables.
+export function splitReferences(text, names) {
   const found = [];
   let end = 0;
   for (const { 0: whole, 1: braced, 2: format, 3: bare, index } of text.matchAll(reference)) {
-    if (!chosen.has(braced ?? bare)) continue;
-    found.push(text.slice(end, index), formatted(chosen.get(braced ?? bare), format));
+    if (!names.includes(braced ?? bare)) continue;
+    found.push(text.slice(end, index), { name: braced ?? bare, format });
     end = index + whole.length;
   }
   return [...found, text.slice(end)];
 }
 
-// formatted applies a format of Grafana, as in ${host:pipe}. The result is one value, which is also its own pattern.
+// referenceIn returns the name and format of a text that is one reference and nothing else, or else undefined.
+export function referenceIn(text) {
+  const all = splitReferences(text, namesIn(text));
+  return all.length === 3 && all[0] === "" && all[2] === "" ? all[1] : undefined;
+}
+
+// parts splits text into literal strings and, for each reference to a variable, the array of its values.
+const parts = (text, chosen) => splitReferences(text, [...chosen.keys()])
+  .map((part) => (typeof part === "string" ? part : formatted(chosen.get(part.name), part.format)));
+
+// isAll reports whether a choice restricts nothing. The All of an imported variable does restrict, if it is a list that
+// its author has written or narrowed, or a pattern.
+export function isAll(values) {
+  if (values.allOf === undefined) {
+    return values.length === 0 && values.pattern === undefined && values.failure === undefined;
+  }
+  const { kind, match, regex } = values.allOf;
+  return kind === "label_values" && !match?.trim() && !regex;
+}
+
+// formatted applies a format, as in ${host:pipe}. With optional, All also matches a missing label. The result of any
+// other format is one value, which is also its own pattern.
 function formatted(values, format) {
   if (format === undefined || values.failure !== undefined) return values;
+  if (format === "optional" && isAll(values)) return Object.assign([], { pattern: ".*" });
+  if (format === "optional") return values.length === 0 ? values : [...values];
   let text = values.join(format === "pipe" ? "|" : ",");
   if (format === "raw") text = text.replaceAll("\\\\", "\\"); // its author has escaped it for a string
   if (format === "regex") text = values.length > 1 ? `(${anyOf(values)})` : anyOf(values);
-  if (values.length === 0) text = patternOf(values);
+  if (values.length === 0 || format === "pattern") text = patternOf(values);
   if (format === "text") text = textOf(values);
   return Object.assign([text], { pattern: text });
 }
@@ -41,7 +65,7 @@ function formatted(values, format) {
 export const namesIn = (text) => [...text.matchAll(reference)].map(([, braced, , bare]) => braced ?? bare);
 
 // checkKnown throws if a text needs a variable whose values could not be read.
-function checkKnown(text, chosen) {
+export function checkKnown(text, chosen) {
   const failure = namesIn(text).map((name) => chosen.get(name)?.failure).find(Boolean);
   if (failure !== undefined) throw failure;
 }
@@ -52,7 +76,8 @@ const join = (all, ofValues, ofLiteral = (text) => text) =>
 const allSingle = (all) => all.every((part) => !Array.isArray(part) || part.length === 1);
 const escapeRegex = (text) => anyOf([text]);
 
-function patternOf(values) {
+// patternOf returns a regular expression for the values of a variable.
+export function patternOf(values) {
   if (values.pattern !== undefined) return values.pattern;
   if (values.length === 0) return ".+";
   return values.length === 1 ? anyOf(values) : `(?:${anyOf(values)})`;
@@ -70,8 +95,19 @@ export const fillPattern = (text, chosen) => fillAs("regex", text, chosen);
 
 function fillAs(format, text, chosen) {
   checkKnown(text, chosen);
-  return text.replace(reference, (whole, braced, own, bare) =>
-    (chosen.has(braced ?? bare) ? formatted(chosen.get(braced ?? bare), own ?? format)[0] : whole));
+  return text.replace(reference, (whole, braced, own, bare) => {
+    if (!chosen.has(braced ?? bare)) return whole;
+    const values = formatted(chosen.get(braced ?? bare), own ?? format);
+    return own === "optional" ? patternOf(values) : values[0];
+  });
+}
+
+// singleValueOf returns the value of a reference in SQL. Without a format, it throws unless exactly one is chosen.
+export function singleValueOf(text, chosen) {
+  checkKnown(text, chosen);
+  const { name, format } = referenceIn(text);
+  if (format !== undefined || chosen.get(name).length === 1) return fillPlain(text, chosen);
+  throw new Error(`${text} needs a single value. To select All or several, write $filter(tag, $${name}).`);
 }
 
 // fillPromQL returns an expression with the chosen values. No value can change the structure of the expression: outside
@@ -127,6 +163,7 @@ function escapeString(text, quote) {
 
 // fillFilter returns a filter of the form with the chosen values.
 export function fillFilter(text, chosen) {
+  checkKnown(text, chosen);
   const { key, comparison, value } = parseFilter(text);
   const all = parts(value, chosen);
   if (all.length === 1) return text;
@@ -139,23 +176,38 @@ export function fillFilter(text, chosen) {
   return `${key}${comparison === "!~" ? comparison : "=~"}${join(all, pattern, comparison === "=" ? escapeRegex : undefined)}`;
 }
 
-// fillChart returns a chart with the chosen values in all its queries. SQL has no variables.
-export function fillChart(chart, chosen) {
-  return together(queries(chart).map((query) => {
-    if (query.mode === "promql") {
-      const [step, scrape] = [query.step, query.scrape].map((text) => fillPlain(text, chosen));
-      const legend = fillTitle(query.legend, chosen);
-      return { ...query, promql: fillPromQL(query.promql, chosen), legend, step, scrape };
-    }
-    if (query.mode !== "form") return query;
-    const part = parseFilter(query.part) === null ? query.part : fillFilter(query.part, chosen);
-    return { ...query, part, filters: query.filters.map((f) => fillFilter(f, chosen)) };
-  }));
+// alternativesOf parses the filters of Where into groups that must all hold. Those with = for one tag form a group, of
+// which any may hold.
+export function alternativesOf(filters) {
+  const keyOf = (filter) => (filter.comparison === "=" && filter.value !== "" ? filter.key : filter);
+  return [...Map.groupBy(filters.map(parseFilter), keyOf).values()];
 }
 
-// undefinedIn returns the references of a chart to variables that do not exist.
-export function undefinedIn(chart, chosen) {
-  const texts = queries(chart).flatMap(({ mode, promql, filters, part }) =>
-    ({ promql, form: [...filters, part] })[mode] ?? []);
-  return [...new Set(namesIn(texts.join("\n")))].filter((name) => !chosen.has(name)).map((name) => `$${name}`);
+// withoutAll drops each filter tag=$variable whose variable is All, with its alternatives. Series without the tag count
+// then too.
+export function withoutAll(filters, chosen) {
+  const selectsAll = ({ comparison, value }) => {
+    const { name, format = "optional" } = referenceIn(value) ?? {};
+    return comparison === "=" && format === "optional" && chosen.get(name) !== undefined && isAll(chosen.get(name));
+  };
+  const dropped = alternativesOf(filters).filter((group) => group.some(selectsAll)).flat().map(filterText);
+  return filters.filter((text) => !dropped.includes(filterText(parseFilter(text))));
+}
+
+// fillFilters returns the filters of Where with the chosen values.
+export function fillFilters(filters, chosen) {
+  const groups = alternativesOf(withoutAll(filters, chosen));
+  // Several values of a tag imply tag=~.+, and a share can select by only one pattern for each tag.
+  const implied = groups.filter((group) => group.length === 1).flat().filter(({ comparison, value }) => {
+    const values = chosen.get(referenceIn(value)?.name);
+    return comparison === "=" && values?.length > 1 && !values.includes("");
+  }).map(({ key }) => `${key}=~.+`);
+  return groups.filter(([first]) => !implied.includes(filterText(first))).flatMap((group) => {
+    const texts = group.map((filter) => fillFilter(filterText(filter), chosen));
+    const filled = texts.map(parseFilter);
+    if (group.length === 1 || filled.every(({ comparison }) => comparison === "=")) return texts;
+    // Patterns for one tag must all hold, so the alternatives become one.
+    const patterns = filled.map(({ comparison, value }) => (comparison === "=" ? escapeRegex(value) : value));
+    return `${group[0].key}=~${patterns.join("|")}`;
+  });
 }

@@ -124,7 +124,7 @@ function chips(query, go) {
 }
 
 /**
- * The settings of an imported query that change its values or their texts, and have no field.
+ * The settings that change the values of a query or their texts, and have no field. Most come from an import.
  * @type {[keyof Query, (query: Query) => string | undefined][]}
  */
 const settingLabels = [
@@ -133,6 +133,7 @@ const settingLabels = [
   ["step", ({ step }) => `minimum step ${step}`],
   ["mirror", () => "below the axis"],
   ["unstacked", () => "not stacked"],
+  ["parameters", ({ mode, parameters }) => (mode === "sql" ? `parameters ${parameters}` : undefined)],
 ];
 
 /**

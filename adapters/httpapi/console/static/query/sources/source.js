@@ -12,7 +12,7 @@ import { sql } from "./sql.js";
  * @typedef {object} Request
  * @property {string} path
  * @property {string} [method]
- * @property {string} [body]
+ * @property {string | object} [body]
  * @property {number} [offset] the milliseconds by which its values are dated earlier than they are evaluated
  * @property {number} [last] the time of its last step
  *

@@ -11,7 +11,8 @@ import { keyOf } from "../lines.js";
 import { named } from "../naming.js";
 import { iso, range } from "../range.js";
 import { isoEnd, partialTimes } from "../request.js";
-import { literal } from "../translate.js";
+import { literal } from "../sqllexer.js";
+import { requestOf } from "../sqlvariables.js";
 import { fillVariables, widthOf, windowOf } from "../windows.js";
 
 const hasTotal = /\b(sum|count)\(|\bagg\s*:=\s*'(sum|count|increase|delta|integral|duration)'/i;
@@ -19,7 +20,7 @@ const beyondTotals = /\)\s*\/|\(\s*distinct\b|\b(over|avg|min|max|median|(arg_|q
 
 /** @type {import("./source.js").Source<Row[]>} */
 export const sql = {
-  requests: (query) => [{ path: "/sql", method: "POST", body: statementOf(query) }],
+  requests: (query) => [{ path: "/sql", method: "POST", body: bodyOf(query) }],
 
   async fetch([sent], _query, signal) {
     return { response: await request(sent.path, { ...sent, signal, reviver: keepDigits }) };
@@ -52,10 +53,10 @@ export const sql = {
 };
 
 /**
- * statementOf fills in $from, $to, $window, $window_zone and $bucket, and the variables of PromQL for promql().
+ * bodyOf fills in $from, $to, $window, $window_zone and $bucket, and the variables of PromQL for promql().
  * @param {Query} query
  */
-function statementOf(query) {
+function bodyOf(query) {
   const { from, to } = range(query);
   const window = windowOf(query);
   const timestamp = (/** @type {string} */ text) => `TIMESTAMP '${text.replace("T", " ").replace("Z", "")}'`;
@@ -64,9 +65,11 @@ function statementOf(query) {
   const bucket = `time_bucket(${width}, ${isLocal(window) ? `local_time(time, ${zone})` : "time"})`;
   /** @type {Record<string, string>} */
   const values = { from: timestamp(iso(from)), to: timestamp(isoEnd(to)), window: width, window_zone: zone, bucket };
-  /** @type {string} */
-  const text = fillVariables(query.sql, query);
-  return text.replace(/\$(from|to|window|window_zone|bucket)\b/g, (_, name) => values[name]);
+  /** @type {(text: string) => string} */
+  const inPromQL = (text) => fillVariables(text, query);
+  /** @type {(text: string) => string} */
+  const inSQL = (text) => inPromQL(text).replace(/\$(from|to|window|window_zone|bucket)\b/g, (_, name) => values[name]);
+  return requestOf(query, { inSQL, inPromQL });
 }
 
 /** @param {unknown} value */
