@@ -83,6 +83,13 @@ func (c *computation) readFailing() error {
 	if err != nil {
 		return err
 	}
+	if counted := c.failing; counted != nil { // It stands for the first query.
+		queries, c.failing = queries[1:], nil
+		if err := c.takeFailing(*counted); err != nil {
+			return err
+		}
+		c.bytes -= c.unranked.Failing().groupsBytes(counted.Groups)
+	}
 	for _, q := range queries {
 		if c.ranked != nil {
 			q = q.OfGroups(c.ranked)
@@ -142,13 +149,12 @@ func (c *computation) hold(bytes int64) error {
 }
 
 // failingQueries returns disjoint queries for the selected samples that q omits: one for each condition, with the
-// samples that fail it and pass those before it. The value counts as the last, so rollups serve all others.
+// samples that fail it and pass those before it. The value counts as the last, so rollups serve all others. Its
+// query comes first.
 func (req *Request) failingQueries(q Query) (queries []Query, err error) {
 	q = q.withDetail(0)
 	if !q.where.IsZero() {
-		failing := q
-		failing.where = q.where.negated()
-		queries = append(queries, failing)
+		queries = append(queries, q.Failing())
 	}
 	q.where = Where{}
 	for i, m := range req.Conditions {

@@ -128,7 +128,10 @@ func (f *Fold) Add(at metric.Timestamp, value float64) error {
 		if f.hasRates {
 			f.rate.addMarker(&b.query, Point{At: at, Value: value})
 		}
-		return nil
+		if !isFinite(value) {
+			return nil
+		}
+		return f.addFailing(at, 1)
 	}
 	if f.cell == nil || at < f.start || at >= f.end {
 		if err := f.move(at); err != nil {
@@ -176,7 +179,11 @@ func (f *Fold) AddAll(times []int64, values []float64) error {
 			start, end = b.query.window.Bounds(at)
 		}
 		n := run(times[:min(len(times), runMax)], int64(start), int64(end))
-		if passed := f.filter(values[:n]); len(passed) > 0 {
+		passed, err := f.filter(metric.Timestamp(times[0]), values[:n])
+		if err != nil {
+			return err
+		}
+		if len(passed) > 0 {
 			if f.cell == nil || start != f.start {
 				if err := f.move(metric.Timestamp(times[0])); err != nil {
 					return err
@@ -221,12 +228,14 @@ func run(times []int64, start, end int64) int {
 	return len(times)
 }
 
-// filter returns those of at most runMax values that pass the condition. The result is valid until the next call.
-func (f *Fold) filter(values []float64) []float64 {
+// filter returns those of at most runMax values in the window of at that pass the condition, and counts the others.
+// The result is valid until the next call.
+func (f *Fold) filter(at metric.Timestamp, values []float64) (passed []float64, _ error) {
 	if f.where.op == 0 {
-		return values
+		return values, nil
 	}
-	return f.where.filter(f.group.b.scratch(), values)
+	passed = f.where.filter(f.group.b.scratch(), values)
+	return passed, f.countFailing(at, values, passed)
 }
 
 // addPassed adds the result of filter to the cell, except to ordered details.
@@ -261,13 +270,15 @@ func (b *Builder) scratch() []float64 {
 }
 
 // move enters the cell of the window that contains at.
-func (f *Fold) move(at metric.Timestamp) error {
+func (f *Fold) move(at metric.Timestamp) error { return f.moveTo(f.group.b.query.window.Bounds(at)) }
+
+// moveTo enters the cell of a window, whose end is exclusive.
+func (f *Fold) moveTo(start, end metric.Timestamp) error {
 	if err := f.leave(); err != nil {
 		return err
 	}
 	b := f.group.b
-	f.start, f.end = b.query.window.Bounds(at)
-	start := f.start
+	f.start, f.end = start, end
 	if b.query.window.IsZero() {
 		start = 0
 	}

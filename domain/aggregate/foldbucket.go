@@ -10,7 +10,11 @@ func (f *Fold) AddWithin(at metric.Timestamp, values []float64) error {
 	}
 	for len(values) > 0 {
 		n := min(len(values), runMax)
-		if passed := f.filter(values[:n]); len(passed) > 0 {
+		passed, err := f.filter(at, values[:n])
+		if err != nil {
+			return err
+		}
+		if len(passed) > 0 {
 			if err := f.enter(at); err != nil {
 				return err
 			}
@@ -39,8 +43,11 @@ func (f *Fold) AddBucket(at metric.Timestamp, p Partial) (enough bool, err error
 		return false, nil
 	}
 	all, none := f.where.decide(p.min, p.max)
-	if none || !all {
-		return none, nil
+	if none {
+		return true, f.addFailing(at, p.Count())
+	}
+	if !all {
+		return false, nil
 	}
 	if f.detail == 0 {
 		if err := f.enter(at); err != nil {

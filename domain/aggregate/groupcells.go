@@ -17,7 +17,8 @@ type groupBuilder struct {
 	recent  int                      // index of the last cell looked up
 	byStart map[metric.Timestamp]int // index by start; nil while cells are ascending
 
-	timeline *Timeline // nil until a query that has timelines needs it
+	timeline *Timeline     // nil until a query that has timelines needs it
+	failing  *groupBuilder // the same group in Builder.failing, once it has one
 }
 
 // find returns the index of a cell, or -1.

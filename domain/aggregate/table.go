@@ -33,6 +33,9 @@ type Table struct {
 	Edges       []Edge // only with DetailEdges; in no particular order
 	// HasNewSeries says that a selected counter has just begun; see Hold.IsRecent. Only with DetailNeighbours.
 	HasNewSeries bool
+	// Failing has the counts, and no other numbers, of Query.Failing for the same read. It is nil unless the query
+	// CountsFailing, and if a node of release 7f282547, which ignores that, has read a part of the samples.
+	Failing *Table
 }
 
 // Builder collects partials into a Table. It is not safe for concurrent use.
@@ -66,6 +69,11 @@ type Builder struct {
 	err          error // deferred error of the last fold; the next call returns it
 
 	passed []float64 // see Fold.filter
+
+	failing *Builder // of Table.Failing, or nil
+
+	windows      []metric.Interval // those that windowOf has computed, ascending
+	recentWindow int               // index of the one that it has returned last
 }
 
 // slabs allocate a builder's groups and cells.
@@ -84,10 +92,14 @@ type slabs struct {
 
 // NewBuilder returns an empty builder for the table of q.
 func NewBuilder(q Query) *Builder {
-	return &Builder{
+	b := &Builder{
 		query: q, groups: map[string]*groupBuilder{}, samplesLeft: SamplesMax, samplesInitial: SamplesMax,
 		heldLeft: HeldMax, perCell: q.tableBytes(0, 1),
 	}
+	if q.countsFailing {
+		b.failing = NewBuilder(q.Failing())
+	}
+	return b
 }
 
 // expectedMax bounds the groups that Expect allocates for, since a few groups may have many series.
@@ -118,7 +130,10 @@ func (b *Builder) Absorb(branch *Builder) error {
 		return err
 	}
 	t := branch.Table()
-	t.SamplesRead = branch.read           // left accounts for the others
+	t.SamplesRead = branch.read // left accounts for the others
+	if branch.failing != nil {
+		branch.reserved += branch.failing.reserved
+	}
 	_ = b.query.reserve(-branch.reserved) // returning memory never fails
 	return b.Merge(t)
 }
@@ -262,6 +277,9 @@ func (b *Builder) Merge(t Table) error {
 	b.hasNewSeries = b.hasNewSeries || t.HasNewSeries
 	b.read += t.SamplesRead
 	b.edges = append(b.edges, t.Edges...)
+	if err := b.mergeFailing(t.Failing); err != nil {
+		return err
+	}
 	if len(b.order) == 0 {
 		b.expectTable(t)
 	}
@@ -350,6 +368,9 @@ func (b *Builder) Table() Table {
 	t := Table{SeriesKnown: b.known, Groups: make([]Group, 0,
 		len(b.order)), SamplesRead: b.read + b.samplesInitial - b.samplesLeft}
 	t.Edges, t.HasNewSeries = b.edges, b.hasNewSeries
+	if b.failing != nil {
+		t.Failing = new(b.failing.Table())
+	}
 	for _, g := range b.order {
 		cells := g.table()
 		if len(cells) == 0 && g.timeline.isEmpty() {

@@ -258,6 +258,9 @@ func (s *subject) check(spec aggregate.QuerySpec, samples []sample, shards ...sh
 	s.Helper()
 	q := s.query(spec)
 	compare(s, q, s.partials(q, shards...), samples)
+	if q.CanScatter() { // A store may prepare for a query that is repeated.
+		compare(s, q, s.partials(q, shards...), samples)
+	}
 }
 
 // checkLatest compares the newest sample of a metric with the reference over samples.

@@ -661,10 +661,11 @@ type Query struct {
 	WhereValue    float64                `protobuf:"fixed64,8,opt,name=where_value,json=whereValue,proto3" json:"where_value,omitempty"`
 	Detail        uint32                 `protobuf:"varint,9,opt,name=detail,proto3" json:"detail,omitempty"` // aggregate.Detail
 	Narrowing     *Narrowing             `protobuf:"bytes,10,opt,name=narrowing,proto3" json:"narrowing,omitempty"`
-	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                             // if set, window_width is -1, which nodes without calendar support reject
-	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                     // if the query has timelines
-	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                 // for each of the only groups, one value for each group_by tag
-	WindowOffset  *WindowOffset          `protobuf:"bytes,16,opt,name=window_offset,json=windowOffset,proto3" json:"window_offset,omitempty"` // if set, window_width is -2, which nodes that would ignore the offset reject
+	Calendar      *Calendar              `protobuf:"bytes,12,opt,name=calendar,proto3" json:"calendar,omitempty"`                                 // if set, window_width is -1, which nodes without calendar support reject
+	Hold          *Hold                  `protobuf:"bytes,13,opt,name=hold,proto3" json:"hold,omitempty"`                                         // if the query has timelines
+	Groups        []string               `protobuf:"bytes,14,rep,name=groups,proto3" json:"groups,omitempty"`                                     // for each of the only groups, one value for each group_by tag
+	WindowOffset  *WindowOffset          `protobuf:"bytes,16,opt,name=window_offset,json=windowOffset,proto3" json:"window_offset,omitempty"`     // if set, window_width is -2, which nodes that would ignore the offset reject
+	CountsFailing bool                   `protobuf:"varint,17,opt,name=counts_failing,json=countsFailing,proto3" json:"counts_failing,omitempty"` // asks for Table.failing; a node may ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -795,6 +796,13 @@ func (x *Query) GetWindowOffset() *WindowOffset {
 		return x.WindowOffset
 	}
 	return nil
+}
+
+func (x *Query) GetCountsFailing() bool {
+	if x != nil {
+		return x.CountsFailing
+	}
+	return false
 }
 
 // WindowOffset is calendar.WindowOffset.
@@ -1211,6 +1219,7 @@ type Table struct {
 	Edges         []*Edge                `protobuf:"bytes,13,rep,name=edges,proto3" json:"edges,omitempty"`
 	Timelines     *Timelines             `protobuf:"bytes,14,opt,name=timelines,proto3" json:"timelines,omitempty"` // only if the query has them
 	HasNewSeries  bool                   `protobuf:"varint,15,opt,name=has_new_series,json=hasNewSeries,proto3" json:"has_new_series,omitempty"`
+	Failing       *Table                 `protobuf:"bytes,16,opt,name=failing,proto3" json:"failing,omitempty"` // the counts of the samples that fail the condition; if absent, the gateway reads them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1348,6 +1357,13 @@ func (x *Table) GetHasNewSeries() bool {
 		return x.HasNewSeries
 	}
 	return false
+}
+
+func (x *Table) GetFailing() *Table {
+	if x != nil {
+		return x.Failing
+	}
+	return nil
 }
 
 // Timelines holds an aggregate.Timeline for each group, as columns.
@@ -7274,7 +7290,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\aMatcher\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\rR\x02op\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xad\x04\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"\xd4\x04\n" +
 	"\x05Query\x12\x16\n" +
 	"\x06metric\x18\x01 \x01(\tR\x06metric\x12:\n" +
 	"\bmatchers\x18\x02 \x03(\v2\x1e.raftmetrics.worker.v1.MatcherR\bmatchers\x12\x12\n" +
@@ -7291,7 +7307,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\bcalendar\x18\f \x01(\v2\x1f.raftmetrics.worker.v1.CalendarR\bcalendar\x12/\n" +
 	"\x04hold\x18\r \x01(\v2\x1b.raftmetrics.worker.v1.HoldR\x04hold\x12\x16\n" +
 	"\x06groups\x18\x0e \x03(\tR\x06groups\x12H\n" +
-	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffsetJ\x04\b\v\x10\fJ\x04\b\x0f\x10\x10\"a\n" +
+	"\rwindow_offset\x18\x10 \x01(\v2#.raftmetrics.worker.v1.WindowOffsetR\fwindowOffset\x12%\n" +
+	"\x0ecounts_failing\x18\x11 \x01(\bR\rcountsFailingJ\x04\b\v\x10\fJ\x04\b\x0f\x10\x10\"a\n" +
 	"\fWindowOffset\x12\x16\n" +
 	"\x06months\x18\x01 \x01(\x12R\x06months\x12\x16\n" +
 	"\x06micros\x18\x02 \x01(\x12R\x06micros\x12!\n" +
@@ -7319,7 +7336,7 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\x04read\x18\x01 \x01(\v2\x1b.raftmetrics.worker.v1.ReadR\x04read\x122\n" +
 	"\x05query\x18\x02 \x01(\v2\x1c.raftmetrics.worker.v1.QueryR\x05query\"F\n" +
 	"\x10PartialsResponse\x122\n" +
-	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\x8a\x04\n" +
+	"\x05table\x18\x01 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\x05table\"\xc2\x04\n" +
 	"\x05Table\x12!\n" +
 	"\fseries_known\x18\x01 \x01(\bR\vseriesKnown\x12$\n" +
 	"\x0etags_per_group\x18\x02 \x01(\rR\ftagsPerGroup\x12\x12\n" +
@@ -7336,7 +7353,8 @@ const file_adapters_rpc_workerpb_worker_proto_rawDesc = "" +
 	"\fsamples_read\x18\f \x01(\x04R\vsamplesRead\x121\n" +
 	"\x05edges\x18\r \x03(\v2\x1b.raftmetrics.worker.v1.EdgeR\x05edges\x12>\n" +
 	"\ttimelines\x18\x0e \x01(\v2 .raftmetrics.worker.v1.TimelinesR\ttimelines\x12$\n" +
-	"\x0ehas_new_series\x18\x0f \x01(\bR\fhasNewSeries\"\xb2\x02\n" +
+	"\x0ehas_new_series\x18\x0f \x01(\bR\fhasNewSeries\x126\n" +
+	"\afailing\x18\x10 \x01(\v2\x1c.raftmetrics.worker.v1.TableR\afailing\"\xb2\x02\n" +
 	"\tTimelines\x12\x14\n" +
 	"\x05cells\x18\x01 \x03(\rR\x05cells\x12\x18\n" +
 	"\amargins\x18\x02 \x03(\rR\amargins\x12\x18\n" +
@@ -8080,122 +8098,123 @@ var file_adapters_rpc_workerpb_worker_proto_depIdxs = []int32{
 	21,  // 16: raftmetrics.worker.v1.Table.details:type_name -> raftmetrics.worker.v1.Details
 	19,  // 17: raftmetrics.worker.v1.Table.edges:type_name -> raftmetrics.worker.v1.Edge
 	18,  // 18: raftmetrics.worker.v1.Table.timelines:type_name -> raftmetrics.worker.v1.Timelines
-	20,  // 19: raftmetrics.worker.v1.Edge.holding:type_name -> raftmetrics.worker.v1.Holding
-	9,   // 20: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 21: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	22,  // 22: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
-	3,   // 23: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
-	22,  // 24: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
-	27,  // 25: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
-	28,  // 26: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
-	3,   // 27: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
-	30,  // 28: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
-	9,   // 29: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	32,  // 30: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
-	33,  // 31: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
-	3,   // 32: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 33: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	9,   // 34: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
-	3,   // 35: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
-	9,   // 36: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
-	38,  // 37: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
-	44,  // 38: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
-	39,  // 39: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	43,  // 40: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
-	42,  // 41: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
-	41,  // 42: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	50,  // 43: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
-	39,  // 44: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	41,  // 45: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
-	39,  // 46: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
-	57,  // 47: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
-	60,  // 48: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
-	60,  // 49: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
-	61,  // 50: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
-	66,  // 51: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
-	67,  // 52: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
-	97,  // 53: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
-	98,  // 54: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
-	68,  // 55: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
-	99,  // 56: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
-	100, // 57: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
-	73,  // 58: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
-	74,  // 59: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
-	101, // 60: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
-	71,  // 61: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
-	72,  // 62: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	102, // 63: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
-	103, // 64: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
-	104, // 65: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
-	77,  // 66: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
-	105, // 67: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
-	80,  // 68: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
-	106, // 69: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
-	79,  // 70: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
-	107, // 71: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
-	78,  // 72: raftmetrics.worker.v1.OwnershipReport.steps:type_name -> raftmetrics.worker.v1.LateStep
-	72,  // 73: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
-	83,  // 74: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
-	1,   // 75: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
-	88,  // 76: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
-	89,  // 77: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
-	108, // 78: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
-	109, // 79: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
-	110, // 80: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
-	92,  // 81: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
-	94,  // 82: raftmetrics.worker.v1.ObserveSendersRequest.probes:type_name -> raftmetrics.worker.v1.SenderProbe
-	96,  // 83: raftmetrics.worker.v1.ObserveSendersResponse.verdicts:type_name -> raftmetrics.worker.v1.SenderVerdict
-	15,  // 84: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
-	23,  // 85: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
-	24,  // 86: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
-	29,  // 87: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
-	36,  // 88: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
-	34,  // 89: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
-	40,  // 90: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
-	46,  // 91: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
-	48,  // 92: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
-	51,  // 93: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
-	53,  // 94: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
-	55,  // 95: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
-	58,  // 96: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
-	6,   // 97: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
-	62,  // 98: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
-	64,  // 99: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
-	69,  // 100: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
-	84,  // 101: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
-	75,  // 102: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
-	81,  // 103: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
-	86,  // 104: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
-	90,  // 105: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
-	93,  // 106: raftmetrics.worker.v1.Worker.ObserveSenders:input_type -> raftmetrics.worker.v1.ObserveSendersRequest
-	16,  // 107: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
-	26,  // 108: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
-	25,  // 109: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
-	31,  // 110: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
-	37,  // 111: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
-	35,  // 112: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
-	45,  // 113: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
-	47,  // 114: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
-	49,  // 115: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
-	52,  // 116: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
-	54,  // 117: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
-	56,  // 118: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
-	59,  // 119: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
-	7,   // 120: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
-	63,  // 121: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
-	65,  // 122: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
-	70,  // 123: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
-	85,  // 124: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
-	76,  // 125: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
-	82,  // 126: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
-	87,  // 127: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
-	91,  // 128: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
-	95,  // 129: raftmetrics.worker.v1.Worker.ObserveSenders:output_type -> raftmetrics.worker.v1.ObserveSendersResponse
-	107, // [107:130] is the sub-list for method output_type
-	84,  // [84:107] is the sub-list for method input_type
-	84,  // [84:84] is the sub-list for extension type_name
-	84,  // [84:84] is the sub-list for extension extendee
-	0,   // [0:84] is the sub-list for field type_name
+	17,  // 19: raftmetrics.worker.v1.Table.failing:type_name -> raftmetrics.worker.v1.Table
+	20,  // 20: raftmetrics.worker.v1.Edge.holding:type_name -> raftmetrics.worker.v1.Holding
+	9,   // 21: raftmetrics.worker.v1.Selector.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 22: raftmetrics.worker.v1.SamplesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	22,  // 23: raftmetrics.worker.v1.SamplesRequest.selectors:type_name -> raftmetrics.worker.v1.Selector
+	3,   // 24: raftmetrics.worker.v1.PlanPageRequest.read:type_name -> raftmetrics.worker.v1.Read
+	22,  // 25: raftmetrics.worker.v1.PlanPageRequest.selector:type_name -> raftmetrics.worker.v1.Selector
+	27,  // 26: raftmetrics.worker.v1.SamplesResponse.series:type_name -> raftmetrics.worker.v1.SampleSeries
+	28,  // 27: raftmetrics.worker.v1.SampleSeries.columns:type_name -> raftmetrics.worker.v1.SampleColumn
+	3,   // 28: raftmetrics.worker.v1.SweepRequest.read:type_name -> raftmetrics.worker.v1.Read
+	30,  // 29: raftmetrics.worker.v1.SweepRequest.parts:type_name -> raftmetrics.worker.v1.SweepPart
+	9,   // 30: raftmetrics.worker.v1.SweepPart.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	32,  // 31: raftmetrics.worker.v1.SweepResponse.tables:type_name -> raftmetrics.worker.v1.SweepTable
+	33,  // 32: raftmetrics.worker.v1.SweepTable.groups:type_name -> raftmetrics.worker.v1.SweepGroup
+	3,   // 33: raftmetrics.worker.v1.ListSeriesRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 34: raftmetrics.worker.v1.ListSeriesRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	9,   // 35: raftmetrics.worker.v1.ListSeriesRequest.names:type_name -> raftmetrics.worker.v1.Matcher
+	3,   // 36: raftmetrics.worker.v1.LatestRequest.read:type_name -> raftmetrics.worker.v1.Read
+	9,   // 37: raftmetrics.worker.v1.LatestRequest.matchers:type_name -> raftmetrics.worker.v1.Matcher
+	38,  // 38: raftmetrics.worker.v1.LatestResponse.sample:type_name -> raftmetrics.worker.v1.Sample
+	44,  // 39: raftmetrics.worker.v1.ReportRequest.settled:type_name -> raftmetrics.worker.v1.SettledGroup
+	39,  // 40: raftmetrics.worker.v1.ReportRequest.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	43,  // 41: raftmetrics.worker.v1.ReportRequest.corrupt:type_name -> raftmetrics.worker.v1.CorruptReplica
+	42,  // 42: raftmetrics.worker.v1.ReportRequest.relocations:type_name -> raftmetrics.worker.v1.Relocation
+	41,  // 43: raftmetrics.worker.v1.ReportRequest.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	50,  // 44: raftmetrics.worker.v1.ReportsResponse.reports:type_name -> raftmetrics.worker.v1.HeardReport
+	39,  // 45: raftmetrics.worker.v1.HeardReport.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	41,  // 46: raftmetrics.worker.v1.HeardReport.upkeep:type_name -> raftmetrics.worker.v1.Upkeep
+	39,  // 47: raftmetrics.worker.v1.ShardsResponse.shards:type_name -> raftmetrics.worker.v1.ShardStatus
+	57,  // 48: raftmetrics.worker.v1.DigestResponse.days:type_name -> raftmetrics.worker.v1.DayDigest
+	60,  // 49: raftmetrics.worker.v1.QueriesResponse.running:type_name -> raftmetrics.worker.v1.WatchedQuery
+	60,  // 50: raftmetrics.worker.v1.QueriesResponse.slowest:type_name -> raftmetrics.worker.v1.WatchedQuery
+	61,  // 51: raftmetrics.worker.v1.QueriesResponse.totals:type_name -> raftmetrics.worker.v1.QueryTotal
+	66,  // 52: raftmetrics.worker.v1.RulesResponse.groups:type_name -> raftmetrics.worker.v1.RuleGroup
+	67,  // 53: raftmetrics.worker.v1.RuleGroup.rules:type_name -> raftmetrics.worker.v1.Rule
+	97,  // 54: raftmetrics.worker.v1.Rule.labels:type_name -> raftmetrics.worker.v1.Rule.LabelsEntry
+	98,  // 55: raftmetrics.worker.v1.Rule.annotations:type_name -> raftmetrics.worker.v1.Rule.AnnotationsEntry
+	68,  // 56: raftmetrics.worker.v1.Rule.alerts:type_name -> raftmetrics.worker.v1.Alert
+	99,  // 57: raftmetrics.worker.v1.Alert.labels:type_name -> raftmetrics.worker.v1.Alert.LabelsEntry
+	100, // 58: raftmetrics.worker.v1.Alert.annotations:type_name -> raftmetrics.worker.v1.Alert.AnnotationsEntry
+	73,  // 59: raftmetrics.worker.v1.TargetsResponse.active:type_name -> raftmetrics.worker.v1.Target
+	74,  // 60: raftmetrics.worker.v1.TargetsResponse.dropped:type_name -> raftmetrics.worker.v1.DroppedTarget
+	101, // 61: raftmetrics.worker.v1.TargetsResponse.dropped_count:type_name -> raftmetrics.worker.v1.TargetsResponse.DroppedCountEntry
+	71,  // 62: raftmetrics.worker.v1.TargetsResponse.destinations:type_name -> raftmetrics.worker.v1.Destination
+	72,  // 63: raftmetrics.worker.v1.Destination.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	102, // 64: raftmetrics.worker.v1.Target.labels:type_name -> raftmetrics.worker.v1.Target.LabelsEntry
+	103, // 65: raftmetrics.worker.v1.Target.discovered:type_name -> raftmetrics.worker.v1.Target.DiscoveredEntry
+	104, // 66: raftmetrics.worker.v1.DroppedTarget.discovered:type_name -> raftmetrics.worker.v1.DroppedTarget.DiscoveredEntry
+	77,  // 67: raftmetrics.worker.v1.OwnershipResponse.reports:type_name -> raftmetrics.worker.v1.OwnershipReport
+	105, // 68: raftmetrics.worker.v1.OwnershipReport.settings:type_name -> raftmetrics.worker.v1.OwnershipReport.SettingsEntry
+	80,  // 69: raftmetrics.worker.v1.OwnershipReport.inventory:type_name -> raftmetrics.worker.v1.TaskIDs
+	106, // 70: raftmetrics.worker.v1.OwnershipReport.leads:type_name -> raftmetrics.worker.v1.OwnershipReport.LeadsEntry
+	79,  // 71: raftmetrics.worker.v1.OwnershipReport.failures:type_name -> raftmetrics.worker.v1.ConfigFailure
+	107, // 72: raftmetrics.worker.v1.OwnershipReport.problems:type_name -> raftmetrics.worker.v1.OwnershipReport.ProblemsEntry
+	78,  // 73: raftmetrics.worker.v1.OwnershipReport.steps:type_name -> raftmetrics.worker.v1.LateStep
+	72,  // 74: raftmetrics.worker.v1.ConfigFailure.lost:type_name -> raftmetrics.worker.v1.SendingLoss
+	83,  // 75: raftmetrics.worker.v1.TestAlertResponse.results:type_name -> raftmetrics.worker.v1.TestAlertResult
+	1,   // 76: raftmetrics.worker.v1.TestAlertResult.failure:type_name -> raftmetrics.worker.v1.Fault
+	88,  // 77: raftmetrics.worker.v1.AlertsResponse.snapshots:type_name -> raftmetrics.worker.v1.AlertSnapshot
+	89,  // 78: raftmetrics.worker.v1.AlertSnapshot.alerts:type_name -> raftmetrics.worker.v1.RoutedAlert
+	108, // 79: raftmetrics.worker.v1.RoutedAlert.labels:type_name -> raftmetrics.worker.v1.RoutedAlert.LabelsEntry
+	109, // 80: raftmetrics.worker.v1.RoutedAlert.rule_labels:type_name -> raftmetrics.worker.v1.RoutedAlert.RuleLabelsEntry
+	110, // 81: raftmetrics.worker.v1.RoutedAlert.annotations:type_name -> raftmetrics.worker.v1.RoutedAlert.AnnotationsEntry
+	92,  // 82: raftmetrics.worker.v1.OutboxResponse.records:type_name -> raftmetrics.worker.v1.OutboxRecord
+	94,  // 83: raftmetrics.worker.v1.ObserveSendersRequest.probes:type_name -> raftmetrics.worker.v1.SenderProbe
+	96,  // 84: raftmetrics.worker.v1.ObserveSendersResponse.verdicts:type_name -> raftmetrics.worker.v1.SenderVerdict
+	15,  // 85: raftmetrics.worker.v1.Worker.Partials:input_type -> raftmetrics.worker.v1.PartialsRequest
+	23,  // 86: raftmetrics.worker.v1.Worker.Samples:input_type -> raftmetrics.worker.v1.SamplesRequest
+	24,  // 87: raftmetrics.worker.v1.Worker.PlanPage:input_type -> raftmetrics.worker.v1.PlanPageRequest
+	29,  // 88: raftmetrics.worker.v1.Worker.Sweep:input_type -> raftmetrics.worker.v1.SweepRequest
+	36,  // 89: raftmetrics.worker.v1.Worker.Latest:input_type -> raftmetrics.worker.v1.LatestRequest
+	34,  // 90: raftmetrics.worker.v1.Worker.ListSeries:input_type -> raftmetrics.worker.v1.ListSeriesRequest
+	40,  // 91: raftmetrics.worker.v1.Worker.Report:input_type -> raftmetrics.worker.v1.ReportRequest
+	46,  // 92: raftmetrics.worker.v1.Worker.ProposeMeta:input_type -> raftmetrics.worker.v1.ProposeMetaRequest
+	48,  // 93: raftmetrics.worker.v1.Worker.Reports:input_type -> raftmetrics.worker.v1.ReportsRequest
+	51,  // 94: raftmetrics.worker.v1.Worker.Shards:input_type -> raftmetrics.worker.v1.ShardsRequest
+	53,  // 95: raftmetrics.worker.v1.Worker.Flush:input_type -> raftmetrics.worker.v1.FlushRequest
+	55,  // 96: raftmetrics.worker.v1.Worker.Digest:input_type -> raftmetrics.worker.v1.DigestRequest
+	58,  // 97: raftmetrics.worker.v1.Worker.Queries:input_type -> raftmetrics.worker.v1.QueriesRequest
+	6,   // 98: raftmetrics.worker.v1.Worker.ReadManifest:input_type -> raftmetrics.worker.v1.ReadManifestRequest
+	62,  // 99: raftmetrics.worker.v1.Worker.EndQuery:input_type -> raftmetrics.worker.v1.EndQueryRequest
+	64,  // 100: raftmetrics.worker.v1.Worker.Rules:input_type -> raftmetrics.worker.v1.RulesRequest
+	69,  // 101: raftmetrics.worker.v1.Worker.Targets:input_type -> raftmetrics.worker.v1.TargetsRequest
+	84,  // 102: raftmetrics.worker.v1.Worker.Metrics:input_type -> raftmetrics.worker.v1.MetricsRequest
+	75,  // 103: raftmetrics.worker.v1.Worker.Ownership:input_type -> raftmetrics.worker.v1.OwnershipRequest
+	81,  // 104: raftmetrics.worker.v1.Worker.TestAlert:input_type -> raftmetrics.worker.v1.TestAlertRequest
+	86,  // 105: raftmetrics.worker.v1.Worker.Alerts:input_type -> raftmetrics.worker.v1.AlertsRequest
+	90,  // 106: raftmetrics.worker.v1.Worker.Outbox:input_type -> raftmetrics.worker.v1.OutboxRequest
+	93,  // 107: raftmetrics.worker.v1.Worker.ObserveSenders:input_type -> raftmetrics.worker.v1.ObserveSendersRequest
+	16,  // 108: raftmetrics.worker.v1.Worker.Partials:output_type -> raftmetrics.worker.v1.PartialsResponse
+	26,  // 109: raftmetrics.worker.v1.Worker.Samples:output_type -> raftmetrics.worker.v1.SamplesResponse
+	25,  // 110: raftmetrics.worker.v1.Worker.PlanPage:output_type -> raftmetrics.worker.v1.PlanPageResponse
+	31,  // 111: raftmetrics.worker.v1.Worker.Sweep:output_type -> raftmetrics.worker.v1.SweepResponse
+	37,  // 112: raftmetrics.worker.v1.Worker.Latest:output_type -> raftmetrics.worker.v1.LatestResponse
+	35,  // 113: raftmetrics.worker.v1.Worker.ListSeries:output_type -> raftmetrics.worker.v1.ListSeriesResponse
+	45,  // 114: raftmetrics.worker.v1.Worker.Report:output_type -> raftmetrics.worker.v1.ReportResponse
+	47,  // 115: raftmetrics.worker.v1.Worker.ProposeMeta:output_type -> raftmetrics.worker.v1.ProposeMetaResponse
+	49,  // 116: raftmetrics.worker.v1.Worker.Reports:output_type -> raftmetrics.worker.v1.ReportsResponse
+	52,  // 117: raftmetrics.worker.v1.Worker.Shards:output_type -> raftmetrics.worker.v1.ShardsResponse
+	54,  // 118: raftmetrics.worker.v1.Worker.Flush:output_type -> raftmetrics.worker.v1.FlushResponse
+	56,  // 119: raftmetrics.worker.v1.Worker.Digest:output_type -> raftmetrics.worker.v1.DigestResponse
+	59,  // 120: raftmetrics.worker.v1.Worker.Queries:output_type -> raftmetrics.worker.v1.QueriesResponse
+	7,   // 121: raftmetrics.worker.v1.Worker.ReadManifest:output_type -> raftmetrics.worker.v1.ReadManifestResponse
+	63,  // 122: raftmetrics.worker.v1.Worker.EndQuery:output_type -> raftmetrics.worker.v1.EndQueryResponse
+	65,  // 123: raftmetrics.worker.v1.Worker.Rules:output_type -> raftmetrics.worker.v1.RulesResponse
+	70,  // 124: raftmetrics.worker.v1.Worker.Targets:output_type -> raftmetrics.worker.v1.TargetsResponse
+	85,  // 125: raftmetrics.worker.v1.Worker.Metrics:output_type -> raftmetrics.worker.v1.MetricsResponse
+	76,  // 126: raftmetrics.worker.v1.Worker.Ownership:output_type -> raftmetrics.worker.v1.OwnershipResponse
+	82,  // 127: raftmetrics.worker.v1.Worker.TestAlert:output_type -> raftmetrics.worker.v1.TestAlertResponse
+	87,  // 128: raftmetrics.worker.v1.Worker.Alerts:output_type -> raftmetrics.worker.v1.AlertsResponse
+	91,  // 129: raftmetrics.worker.v1.Worker.Outbox:output_type -> raftmetrics.worker.v1.OutboxResponse
+	95,  // 130: raftmetrics.worker.v1.Worker.ObserveSenders:output_type -> raftmetrics.worker.v1.ObserveSendersResponse
+	108, // [108:131] is the sub-list for method output_type
+	85,  // [85:108] is the sub-list for method input_type
+	85,  // [85:85] is the sub-list for extension type_name
+	85,  // [85:85] is the sub-list for extension extendee
+	0,   // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_adapters_rpc_workerpb_worker_proto_init() }

@@ -81,7 +81,8 @@ func chunksOf(e *chunk.Encoder, s chunk.Samples) (chunks [][]byte) {
 
 func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 	t.Helper()
-	var got, part chunk.Samples
+	var got, part, scratch chunk.Samples
+	sameBits := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
 	for _, data := range chunks {
 		if err := part.Decode(data); err != nil {
 			t.Fatalf("%x: %v", data, err)
@@ -90,9 +91,15 @@ func check(t *testing.T, chunks [][]byte, want chunk.Samples) {
 			h != (chunk.Head{Count: part.Len(), First: part.Times[0], Last: part.Times[part.Len()-1]}) {
 			t.Fatalf("head=%+v, %v, of %v", h, err, part.Times)
 		}
+		followed := append(slices.Clone(data), bytes.Repeat([]byte{0xff}, 300)...)[:len(data)]
+		for _, data := range [][]byte{slices.Clip(data), followed} {
+			values, err := scratch.DecodeValues(data)
+			if err != nil || !slices.EqualFunc(values, part.Values, sameBits) {
+				t.Fatalf("values=%v, %v, want %v", values, err, part.Values)
+			}
+		}
 		got.Append(part)
 	}
-	sameBits := func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }
 	if !slices.Equal(got.Times, want.Times) || !slices.EqualFunc(got.Values, want.Values, sameBits) {
 		t.Fatalf("samples=%v, want %v", got, want)
 	}
@@ -112,6 +119,7 @@ func TestRoundTrip(t *testing.T) {
 		damaged := chunks[0][:1+r.IntN(len(chunks[0]))]
 		damaged[r.IntN(len(damaged))] ^= 1 << r.IntN(8)
 		_ = s.Decode(damaged)
+		_, _ = s.DecodeValues(damaged)
 	}
 }
 

@@ -23,12 +23,8 @@ func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 	}
 	r := newReader(data)
 	h, times := r.head()
-	digits, number := r.Byte(), r.Varint()
-	var values sequence
-	if h.Count > 1 {
-		values = sequence{step: r.Varint(), factor: r.Varint()}
-	}
-	if r.err() != nil || digits > digitsMax && digits != asBits {
+	digits, number, values := r.valuesHead(h)
+	if r.err() != nil {
 		return ErrMalformed
 	}
 	n := s.Len()
@@ -67,6 +63,18 @@ func (s *Samples) AppendChunk(data []byte, windows rawdata.Windows) error {
 		r.fail()
 	}
 	return r.err()
+}
+
+// valuesHead reads the fields that follow the head: the digits, the first number, and the sequence of the others.
+func (r *reader) valuesHead(h Head) (digits uint8, number int64, values sequence) {
+	digits, number = r.Byte(), r.Varint()
+	if h.Count > 1 {
+		values = sequence{step: r.Varint(), factor: r.Varint()}
+	}
+	if digits > digitsMax && digits != asBits {
+		r.fail()
+	}
+	return digits, number, values
 }
 
 // placement says where the samples of a chunk were appended.

@@ -7,9 +7,12 @@ import (
 )
 
 // reader consumes the fields of a chunk. After an error it returns zeros.
-type reader struct{ decbuf.Reader }
+type reader struct {
+	decbuf.Reader
+	slack int // bytes after the end that may be read, and ignored
+}
 
-func newReader(data []byte) reader { return reader{decbuf.Reader{Rest: data}} }
+func newReader(data []byte) reader { return reader{Reader: decbuf.Reader{Rest: data}} }
 
 func (r *reader) fail() { r.Fail(ErrMalformed) }
 

@@ -136,7 +136,7 @@ func (s sequence) readValues(r *reader, last int64, digits uint8, values []float
 	if r.Err() != nil {
 		return last
 	}
-	data, mask, at := r.Rest, uint64(1)<<width-1, uint(0)
+	data, mask, at := r.Rest[:len(r.Rest)+r.slack], uint64(1)<<width-1, uint(0)
 	step, scale := s.step+s.factor*base, tens[digits]
 	for i := range values {
 		last += step + s.factor*int64(binary.LittleEndian.Uint64(data[at/8:at/8+8])>>(at%8)&mask)
@@ -157,7 +157,7 @@ func (r *reader) hasFastGroup() bool {
 		return false
 	}
 	width := int(r.Rest[0] &^ hasBase) // more than widthMax with a mask
-	return width <= widthMax && len(r.Rest) >= 1+binary.MaxVarintLen64+width*groupSize/8+8
+	return width <= widthMax && len(r.Rest)+r.slack >= 1+binary.MaxVarintLen64+width*groupSize/8+8
 }
 
 // advance is read for a group whose numbers are not needed. It overwrites scratch, which has the size of the group.

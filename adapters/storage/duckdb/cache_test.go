@@ -41,6 +41,9 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 			}
 			hits, misses, bytes := p.stores[0].CacheUse()
 			t.Logf("%d hits, %d misses, %d bytes", hits, misses, bytes)
+			if i%3 != 2 && p.stores[0].SummaryReads() == 0 {
+				t.Error("no summaries of chunks were read")
+			}
 			if hits == 0 || bytes > kibibytes<<10 {
 				t.Errorf("%d hits, %d bytes, want hits, and no more bytes than allowed", hits, bytes)
 			}

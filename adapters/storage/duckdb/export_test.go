@@ -20,6 +20,9 @@ func (o Options) WithFault(fault func(statement string) string) Options {
 	return o
 }
 
+// SummaryReads returns how often the read of a shard has used summaries of chunks.
+func (s *Store) SummaryReads() uint64 { return s.reader.SummaryReads() }
+
 // WithRewriteFrom returns o with the free bytes from which a file is rewritten.
 func (o Options) WithRewriteFrom(bytes int64) Options {
 	o.rewriteFrom = bytes

@@ -68,6 +68,7 @@ type Reader struct {
 	cachedBytes     atomic.Int64 // see TakeCached
 	recentHits      atomic.Uint64
 	reuses          atomic.Uint64
+	summaryReads    atomic.Uint64
 }
 
 // Options configure a Reader.
@@ -96,6 +97,9 @@ func (s *Reader) CacheUse() (hits, misses uint64, bytes int64) {
 
 // Reuses returns how often the read of a selector in a shard has reused an earlier result.
 func (s *Reader) Reuses() uint64 { return s.reuses.Load() }
+
+// SummaryReads returns how often the read of a shard has used summaries of chunks.
+func (s *Reader) SummaryReads() uint64 { return s.summaryReads.Load() }
 
 // TakeCached reports whether at least bytesMin were added to the cache since it last returned true.
 func (s *Reader) TakeCached(bytesMin int64) bool {
@@ -130,7 +134,7 @@ func (s *Reader) Partials(
 	if err != nil {
 		return aggregate.Table{}, err
 	}
-	c := &collector{reader: s, query: q, builder: aggregate.NewBuilder(q)}
+	c := &collector{reader: s, query: q, shards: len(shards), builder: aggregate.NewBuilder(q)}
 	c.builder.Expect(seriesIn(sources))
 	step := len(sources)
 	if how.PerFile {

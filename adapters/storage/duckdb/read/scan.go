@@ -16,6 +16,12 @@ func (r *collector) scanInMemory(
 	for i := range selections {
 		r.reader.countRecentHit(&selections[i])
 	}
+	if !overlay && hours == nil && r.query.CanScatter() {
+		var err error
+		if selections, err = r.addSummaries(ctx, selections); err != nil || len(selections) == 0 {
+			return err
+		}
+	}
 	workers := r.workers(estimateSamples(selections), runtime.GOMAXPROCS(0), selections)
 	return r.inBranches(ctx, workers, func(ctx context.Context, w int, b *aggregate.Builder) error {
 		s := newScanner(r.query, b, overlay)

@@ -78,6 +78,13 @@ func (p *Chunk) SetWithOrder(of int64, encoded []byte) error {
 	return p.SetData(encoded[n+m:])
 }
 
+// WithoutOrder returns the data of a chunk that AppendWithOrder has written.
+func WithoutOrder(encoded []byte) []byte {
+	_, n := binary.Uvarint(encoded)
+	_, m := binary.Uvarint(encoded[n:])
+	return encoded[n+m:]
+}
+
 // Samples returns the samples in the chunk's span, in the memory of scratch.
 func (p *Chunk) Samples(scratch *chunk.Samples) (chunk.Samples, error) {
 	workload.Yield(p.Count)

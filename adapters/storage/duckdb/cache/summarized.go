@@ -1,0 +1,193 @@
+package cache
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
+)
+
+const (
+	// scansBeforeSummaries is how often the chunks of a metric in a segment must be needed until they are summarized,
+	// which costs about as much as one scan.
+	scansBeforeSummaries = 2
+	// A read of less than 1/selectedDivisor of the series finds its chunks faster than it skips the other summaries.
+	selectedDivisor = 32
+)
+
+// Scan describes a read of recent chunks whose order does not matter.
+type Scan struct {
+	Owner      uint64 // see Key
+	Metric     catalog.MetricID
+	Series     []catalog.SeriesID // ascending
+	Spans      metric.Intervals
+	Generation uint64 // the last one that is read
+	// WindowMicros is the width of the query's windows, or 0. A summary of a longer chunk saves nothing.
+	WindowMicros int64
+	// BytesMax bounds the summaries of the scan, if it has to compute some. With 0 it does not count as a scan.
+	BytesMax int64
+}
+
+// Summarized is a segment with the summaries of a metric.
+type Summarized struct {
+	*Summaries
+	segment *segment
+}
+
+// Span returns a hull of the times of all samples.
+func (s Summarized) Span() metric.Interval { return s.segment.times }
+
+// Data returns the chunk of a summary. Nothing writes to the bytes up to its capacity.
+func (s Summarized) Data(of *Summary) []byte { return shardfile.WithoutOrder(s.segment.chunk(of.head)) }
+
+// summaryBlock has the summaries of one metric in a shard, by segment.id. Segments are immutable, so summaries are
+// valid as long as a query finds their segment. The block refers to no segment, which it would keep in memory.
+type summaryBlock map[uint64]*Summaries
+
+func (b summaryBlock) Version() Version { return Version{} }
+
+func (b summaryBlock) Bytes() (bytes int64) {
+	for _, s := range b {
+		bytes += s.bytes()
+	}
+	return bytes
+}
+
+// Summarize divides the chunks of a scan. It returns the segments whose summaries it has or computes, and r without
+// those. The latter serves only this scan.
+func (c *Cache) Summarize(ctx context.Context, r *Recent, scan Scan) (found []Summarized, rest *Recent, _ error) {
+	key := Key{Owner: scan.Owner, Metric: scan.Metric, kind: summaries}
+	cached := c.summariesOf(key)
+	kept := make(summaryBlock, len(cached))
+	for _, s := range r.segments {
+		if known := cached[s.id]; known != nil {
+			kept[s.id] = known
+		}
+	}
+	if len(kept) < len(cached) {
+		c.putSummaries(key, kept)
+	}
+	room := min(scan.BytesMax, c.bytesMax/limitDivisor) - kept.Bytes()
+	rest = &Recent{Version: r.Version, From: r.From, files: r.files}
+	for _, s := range r.segments {
+		if !slices.ContainsFunc(scan.Spans, s.times.Overlaps) {
+			continue
+		}
+		part := s.partOf(scan.Metric)
+		if part.first == part.end {
+			continue
+		}
+		suits := s.generation <= scan.Generation && selectedDivisor*len(scan.Series) >= part.end-part.first
+		if suits && kept[s.id] == nil && room > 0 && part.isDueAfter(&scan) {
+			computed, err := c.compute(ctx, part, room)
+			if err != nil {
+				return nil, nil, err
+			}
+			if computed != nil {
+				kept[s.id] = computed
+				c.putSummaries(key, kept)
+				room -= computed.bytes()
+			}
+		}
+		if known := kept[s.id]; suits && known != nil {
+			found = append(found, Summarized{Summaries: known, segment: s})
+		} else {
+			rest.segments = append(rest.segments, s)
+		}
+	}
+	return found, rest, nil
+}
+
+// compute returns the summaries of a part, or nil if there is no room.
+func (c *Cache) compute(ctx context.Context, part metricPart, room int64) (*Summaries, error) {
+	size, err := part.summariesSize(ctx)
+	if err != nil || size.bytes() > room {
+		return nil, err
+	}
+	release, ok := c.Reserve(size.bytes())
+	if !ok {
+		return nil, nil
+	}
+	defer release()
+	return part.summarize(ctx, size)
+}
+
+func (c *Cache) summariesOf(key Key) summaryBlock {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, ok := c.mu.blocks[key]
+	if !ok {
+		return nil
+	}
+	c.mu.recent.MoveToFront(e)
+	found, _ := e.Value.(*entry)
+	b, _ := found.block.(summaryBlock)
+	return b
+}
+
+func (c *Cache) putSummaries(key Key, b summaryBlock) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e, ok := c.mu.blocks[key]; ok {
+		c.drop(e)
+	}
+	if len(b) > 0 && c.evictFor(b.Bytes()) {
+		c.insert(key, maps.Clone(b))
+	}
+}
+
+// isDueAfter counts the chunks that a scan needs, and reports whether it is the one to summarize them. The count then
+// starts over, so concurrent scans do not summarize too, and summaries that were evicted have to be earned again.
+func (p metricPart) isDueAfter(scan *Scan) bool {
+	chunks := p.countNeeded(scan)
+	if chunks == 0 {
+		return false
+	}
+	p.scanned.Lock()
+	defer p.scanned.Unlock()
+	chunks += p.scanned.chunks[scan.Metric]
+	if chunks >= scansBeforeSummaries*p.chunkCount() {
+		delete(p.scanned.chunks, scan.Metric)
+		return true
+	}
+	if p.scanned.chunks == nil {
+		p.scanned.chunks = map[catalog.MetricID]int{}
+	}
+	p.scanned.chunks[scan.Metric] = chunks
+	return false
+}
+
+// countNeeded estimates the chunks of a scan that their summaries would replace.
+func (p metricPart) countNeeded(scan *Scan) (chunks int) {
+	hull, ids := scan.Spans.Hull(), scan.Series
+	from, to, width := coarseTime(hull.From), coarseTime(hull.To), int64(coarseTime(scan.WindowMicros))
+	for i := p.first; i < p.end; i++ {
+		id := shardfile.SeriesAt(p.series[i])
+		for len(ids) > 0 && ids[0] < id {
+			ids = ids[1:]
+		}
+		if len(ids) == 0 || ids[0] != id {
+			continue
+		}
+		for _, h := range p.heads[p.offsets[i]:p.offsets[i+1]] {
+			fitsWindow := scan.WindowMicros == 0 || int64(h.to)-int64(h.from) <= width+1
+			if fitsWindow && h.from <= to && h.to >= from {
+				chunks++
+			}
+		}
+	}
+	return chunks
+}
+
+// Reaches reports whether r may have samples in a span.
+func (r *Recent) Reaches(span metric.Interval) bool {
+	for _, f := range r.files {
+		if f.Times().Overlaps(span) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.segments, func(s *segment) bool { return s.times.Overlaps(span) })
+}
