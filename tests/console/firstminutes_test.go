@@ -105,8 +105,6 @@ func automaticRange(u *user, p *node.Process) {
 	const sum = "metric=visits&agg=sum&view=stat"
 	shown := panelStats + " + '|' + " + fieldValues("from refresh")
 	load(u.t, p, "visits value=1")
-	u.visit("#/")
-	u.see("last 2m")
 	u.putDashboard(p, "chosen", "", savedChart{"Visits", sum + "&span=1h"})
 	u.visit("#/dashboards?name=chosen")
 	u.awaitPanels(shown, "1|-1h|15s")

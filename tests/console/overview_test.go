@@ -40,7 +40,9 @@ func TestAnEmptyStoreLeadsToTheFirstChart(t *testing.T) {
 
 	u.visit("#/")
 	u.see("No alerting rules", "Add host alerts", "Alerts notify nobody", "Healthy", "1 of 1 nodes")
-	u.await("document.querySelector('.glance .panel')?.getBoundingClientRect().top < 200")
+	u.click("cpu_usage")
+	u.await("document.title.startsWith('Explore')")
+	u.see("1 line", "91.25")
 }
 
 func TestTrialModeIsShown(t *testing.T) {

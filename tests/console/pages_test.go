@@ -18,10 +18,9 @@ func TestTheDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	u := open(t, p.URL)
-	u.run("the first page has charts", func(_ *testing.T, u *user) {
-		u.await(`document.querySelectorAll(".glance .panel:not(.empty, .outdated) .chart").length === 3`)
+	u.run("the first page leads to a chart", func(_ *testing.T, u *user) {
 		u.click("demo_cpu_utilization")
-		u.await("document.title.startsWith('Explore')")
+		u.await("document.title.startsWith('Explore') && document.querySelector('.legend tbody tr') !== null")
 	})
 	u.run("its dashboard has values, and equal totals", func(_ *testing.T, u *user) {
 		u.click("Demo")

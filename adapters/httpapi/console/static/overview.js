@@ -1,4 +1,4 @@
-// The Overview page: problems and firing alerts, dashboards and charts, and then what is quiet.
+// The Overview page: problems and firing alerts, dashboards and metrics, and then what is quiet.
 
 import { request, url } from "./base/api.js";
 import { number } from "./base/format.js";
@@ -9,6 +9,7 @@ import { newRuleAddress } from "./widgets/rulelinks.js";
 import { isForbidden, isTrial, poll, stateOf, status, watch } from "./widgets/status.js";
 import { clusterFacts, problemList } from "./cluster/cluster.js";
 import { firstSample, hasMetrics, waysIn } from "./cluster/start.js";
+import { metricLinks } from "./metrics/metriclinks.js";
 import { availableBuiltIn } from "./dashboards/dashboards.js";
 import { HostTable } from "./dashboards/hosttable.js";
 import { dashboardAddress, savedDashboards } from "./dashboards/saved.js";
@@ -18,7 +19,6 @@ import {
 } from "./alerts/alerthosts.js";
 import { naturalOrder, severityBadge, severityRank } from "./alerts/alertlist.js";
 import { matchersOf, writeMatchers } from "./alerts/matchers.js";
-import { glance } from "./glance.js";
 
 const rowsMax = 8; // of a list; its page has the others
 const count = (n) => n.toLocaleString("en");
@@ -51,7 +51,7 @@ function showSections(main, signal) {
   const summary = el("a", { class: "cluster-line", href: "#/cluster" });
   const hosts = new HostTable();
   main.append(el("div", { class: "row apart" }, el("h1", {}, "Overview"), summary),
-    urgent, dashboards, hosts.root, glance(signal), quiet);
+    urgent, dashboards, hosts.root, metricLinks(signal), quiet);
   every(15, signal, () => hosts.load({ signal }));
   let setup = {};
   let cluster = {};
@@ -226,6 +226,6 @@ function dashboardsView(all) {
   const link = ({ name, address = dashboardAddress(name) }) => el("a", { href: address }, name);
   const more = all.length - rowsMax;
   return all.length > 0 && el("nav", { class: "shortcuts", "aria-label": "Dashboards" },
-    el("span", { class: "note" }, "Dashboards"), all.slice(0, rowsMax).map(link),
-    more > 0 && link({ name: `and ${count(more)} more`, address: "#/dashboards" }));
+    el("h2", {}, el("a", { href: "#/dashboards" }, "Dashboards")), all.slice(0, rowsMax).map(link),
+    more > 0 && el("a", { class: "more", href: "#/dashboards" }, `and ${count(more)} more`));
 }
