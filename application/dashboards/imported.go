@@ -15,11 +15,15 @@ var errImportedMissing = fault.Field("imported", "is missing in a change of an i
 // usesImportedFields reports whether a dashboard has fields that only imported ones may have.
 func usesImportedFields(d inbound.Dashboard) bool {
 	hasMore := func(c inbound.Chart) bool {
-		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} || importedParameter.MatchString(c.Queries)
+		return c != inbound.Chart{Title: c.Title, Queries: c.Queries} ||
+			importedParameter.MatchString(currencyUnit.ReplaceAllString(c.Queries, "$end"))
 	}
 	hasKind := func(v inbound.Variable) bool { return v.Kind != "" }
 	return slices.ContainsFunc(d.Charts, hasMore) || slices.ContainsFunc(d.Variables, hasKind)
 }
+
+// currencyUnit matches a unit such as suffix:EUR, which the console offers for any chart.
+var currencyUnit = regexp.MustCompile(`unit(=|%3D)suffix(:|%3A|%253A)[A-Z]{3}(?P<end>$|&|%26)`)
 
 // importedParameter matches a reducer, mappings or an imported unit, also in a further query, which is escaped twice.
 var importedParameter = regexp.MustCompile(

@@ -38,6 +38,21 @@ func TestImportedDashboardsAreMarked(t *testing.T) {
 	}
 }
 
+func TestCurrenciesMakeNoImportedDashboard(t *testing.T) {
+	f := func(queries string, want bool) {
+		t.Helper()
+		s, _ := serviceWith(t, inbound.Dashboard{Charts: []inbound.Chart{{Queries: queries}}})
+		if got, err := s.Dashboard(t.Context(), ""); err != nil || got.Imported != want {
+			t.Errorf("%s: Imported = %t, %v, want %t", queries, got.Imported, err, want)
+		}
+	}
+	f("unit=suffix:EUR", false)
+	f("unit=suffix%3AUSD&metric=sales&also=unit%3Dsuffix%253AEUR%26metric%3Drefunds", false)
+	f("unit=suffix%3AEUR&reduce=min", true)
+	f("unit=suffix%3AEUR%2Fh", true)
+	f("unit=suffix%3Arpm", true)
+}
+
 // Older releases accepted any number of queries, so a program that stores many need not know of imports.
 func TestManyQueriesMakeNoImportedDashboard(t *testing.T) {
 	s, documents := newService(t)

@@ -76,9 +76,9 @@ func ordersAreEvents(u *user, p *node.Process) {
 	const released = "span=all&zone=UTC&metric=sales&agg="
 	u.putDashboard(p, "old", "", savedChart{"Each", released + "series_each"}, savedChart{"Sum", released + "sum"})
 	u.visit("#/dashboards?name=old")
-	u.see("last sample per 1d", "counts each series once", "sum per 1d")
+	u.see("last sample per 1d", "counts each series once", "per day")
 	u.click("Edit the dashboard")
-	u.see("To include every event")
+	u.see("To include every event", "sum per 1d")
 	u.click("Sum")
 	u.click("Open in Explore")
 	u.awaitChart(fieldValues("look"), "lines")

@@ -338,10 +338,13 @@ func missingSeries(t *testing.T, u *user) {
 	}
 	u.export(usage + "agg=sum&top=35")
 	u.wantText(warningsText, "")
-	for query, missing := range map[string]int{"agg=sum": 15, "agg=series_avg": 15, "agg=sum&view=table&top=5": 30} {
+	for _, query := range []string{"agg=sum", "agg=series_avg"} {
 		u.export(usage + query)
-		u.see(fmt.Sprintf("%d of 35 series are missing", missing))
+		u.see("15 of 35 series are missing")
 	}
+	u.export(usage + "agg=sum&view=table&top=5")
+	u.see("Top 5 of 35")
+	u.wantText(warningsText, "")
 }
 
 func exactSQL(t *testing.T, u *user) {
@@ -349,7 +352,7 @@ func exactSQL(t *testing.T, u *user) {
 	sql := func(text string) string { return twoMonths + "mode=sql&sql=" + url.QueryEscape(text) }
 	u.wantCSV(sql("SELECT sum(value) FROM orders WHERE time BETWEEN $from AND $to"), "1635064.75")
 	u.wantCSV(sql("SELECT 758850.64 AS a, -9007199254740993 AS b")+"&view=table", "758850.64,-9007199254740993")
-	u.see("758850.64", "-9007199254740993")
+	u.see("758,850.64", "-9007199254740993")
 	for _, others := range []string{"", "&also=mode%3Dsql%26sql%3DFROM+orders"} {
 		if rows := u.export(sql("SELECT time, value FROM orders") + "&view=table" + others); len(rows) != 9 {
 			t.Errorf("the table has %d rows, want 9", len(rows))

@@ -39,19 +39,27 @@ func TestSendingAReport(t *testing.T) {
 	const sum = "metric=usage&agg=sum" + month
 	sizes := url.QueryEscape("SELECT value / 1e6 || ' M' AS size, count(*) AS n FROM usage " +
 		"WHERE time BETWEEN $from AND $to GROUP BY 1 ORDER BY 1 DESC")
-	u.putDashboard(p, "report", "", savedChart{"Total", sum + "&view=stat"},
-		savedChart{"Top", sum + "&by=customer&view=stat&bar=ranking&top=5"},
+	columns := make([]string, 14)
+	for i := range columns {
+		columns[i] = fmt.Sprintf("sum(value) + 0.25 AS month_%d", i)
+	}
+	wide := url.QueryEscape("SELECT " + strings.Join(columns, ", ") + " FROM usage")
+	u.putDashboard(p, "report", "", savedChart{"Total", sum + "&view=stat&unit=suffix:EUR"},
+		savedChart{"Top", sum + "&by=customer&view=stat&top=5"},
 		savedChart{"Sizes", "mode=sql&style=bars&sql=" + sizes + month},
-		savedChart{"All", sum + "&by=customer&view=table"})
+		savedChart{"All", sum + "&by=customer&view=table"},
+		savedChart{"Ranking", sum + "&by=customer&view=stat&bar=ranking"},
+		savedChart{"Wide", "mode=sql&view=table&sql=" + wide + month})
 	u.visit("#/dashboards?name=report")
 	u.await(panelsLoaded)
 	u.wantText(holesInRows, "0")
 
-	u.see("245 of 250 series")
-	const hasAdvice = "document.body.innerText.includes('set Series')"
-	u.wantText(hasAdvice, "false")
+	u.see("Top 5 of 250", "€249,000,000.00", "and 226 more")
+	u.wantText("document.querySelector('.chart-grid .stat-list').children.length", "5")
+	const namesFunction = "[...document.querySelectorAll('.panel header')].some((e) => /\\bsum\\b/.test(e.innerText))"
+	u.wantText(namesFunction, "false")
 	u.click("Edit the dashboard")
-	u.wantText(hasAdvice, "true")
+	u.wantText(namesFunction, "true")
 
 	u.script("document.querySelector('.chart').focus()")
 	u.press(kb.End + kb.Home)
@@ -59,7 +67,10 @@ func TestSendingAReport(t *testing.T) {
 
 	u.script("dispatchEvent(new Event('beforeprint'))")
 	u.see(lastMonth.Format("Jan 2, 2006"), "times in UTC")
-	u.wantText("document.querySelectorAll('.as-table tbody tr').length", "250")
+	u.wantText("document.querySelector('.as-table tbody').rows.length", "250")
+	u.wantText("[...document.querySelectorAll('.stat-list')].map((list) => list.children.length)", "5,250")
+	u.wantText(`[...document.querySelectorAll('.panel table')].some((table) =>
+		table.getBoundingClientRect().right > document.body.getBoundingClientRect().right)`, "false")
 	u.wantText(`[...document.querySelectorAll('nav, button:not(.plain), input, select')]
 		.filter((e) => e.checkVisibility()).length`, "0")
 	// Buttons would be blank in the headings that further pages repeat.
@@ -81,7 +92,7 @@ func TestSendingAReport(t *testing.T) {
 
 	u.visit("#/dashboards?name=report")
 	u.click("Earlier")
-	u.awaitPanels("document.querySelector('.as-stat dd').textContent", "7")
+	u.awaitPanels("document.querySelector('.as-stat dd').textContent", "€7.00")
 }
 
 // TestMarkersOfASharedDashboard sets both in the console, and opens the dashboard as a customer.

@@ -35,7 +35,7 @@ func TestCSVTutorial(t *testing.T) {
 	u.see("a value each 1mo")
 	u.write("[name=by]", "shop")
 	u.press(kb.Enter)
-	u.see("2 series")
+	u.see("2 series", "· last window partial") // September is complete
 	u.saveChart("Sales", "Monthly")
 	u.click("Stat")
 	u.see("2 values")

@@ -77,8 +77,8 @@ func stackHasOthers(_ *testing.T, u *user) {
 		u.see(warning)
 		u.wantText(others, want)
 	}
-	f("metric=revenue&agg=sum&by=product", "1,095 of 1,100 series are added up", "2,190")
-	f("mode=promql&promql=backup_age", "245 of 250 series are added up", "245")
+	f("metric=revenue&agg=sum&by=product", "Top 5 of 1,100", "2,190")
+	f("mode=promql&promql=backup_age", "Top 5 of 250", "245")
 	f("mode=promql&promql=revenue", "All but 5 series are added up", "2,190")
-	f("metric=revenue&agg=avg&by=product", "1,095 of 1,100 series are missing", "none")
+	f("metric=revenue&agg=avg&by=product", "Top 5 of 1,100", "none")
 }

@@ -23,7 +23,14 @@ test("numbers have separators, and follow decimals", () => {
   f(0.99996, "ratio", undefined, "99.996 %");
   f(0.5, "ratio", 1, "50.0 %");
   f(2.5 * 2 ** 30, "bytes", 2, "2.50 GiB");
-  f(12345.5, "suffix:EUR", 2, "12,345.50 EUR");
+  f(12345.5, "suffix:rpm", 2, "12,345.50 rpm");
+  f(12345.5, "suffix:EUR", undefined, "€12,345.50");
+  f(41174 / 3, "suffix:USD", undefined, "$13,724.67");
+  f(-3404, "suffix:CHF", undefined, "-3,404.00 CHF");
+  f(1234.5, "suffix:GBP", 0, "£1,235");
+  f(1234, "suffix:JPY", undefined, "¥1,234");
+  f(0.00042, "suffix:USD", undefined, "$0.00042");
+  f(0.3 - 0.1 - 0.2, "suffix:EUR", undefined, "€0.00");
   f(940, "1e6*si:b/s", 1, "940.0 Mb/s");
   f(5400, "seconds", 2, "1.50 h");
   f(null, "bytes", 2, "–");

@@ -1,6 +1,7 @@
 // @ts-check
 // Reads a value that is typed as a chart writes it: 90 %, 1.5 GiB, 250 ms.
 
+import { currencyOf, signAsSuffix } from "./currency.js";
 import { moment, units } from "./format.js";
 import { isImported, partsOf, withUnit } from "./unit.js";
 import { whenShown } from "./zone.js";
@@ -77,7 +78,8 @@ const quantity = /^([+-]?(?:(?:[1-9]\d{0,2}(?:,\d{3})+|\d+)(?:\.\d*)?|\.\d+)(?:e
  */
 export function parseQuantity(text, unit) {
   const { symbol, factors } = notationOf(unit);
-  const [, digits = "NaN", suffix = ""] = quantity.exec(text.trim()) ?? [];
+  const currency = currencyOf(unit);
+  const [, digits = "NaN", suffix = ""] = quantity.exec((currency ? signAsSuffix(text, currency) : text).trim()) ?? [];
   if (digits.includes(",") && suffix === "" && symbol !== "") return NaN; // not from a chart, so maybe a decimal comma
   const sizeOf = (name = "") => factors[name] ?? factors[symbol.endsWith("/s") ? name.replace(/\/s$/, "") : name];
   const [, prefix, rest] = /^(\S) (.+)$/.exec(suffix) ?? []; // as in 20k req/s

@@ -1,5 +1,6 @@
 // The units of values: as chosen, or by the suffixes of metrics' names, such as _seconds and _bytes.
 
+import { currencyChoices, currencyOf, money, withSign } from "./currency.js";
 import { bytes, grouped, moment, number, withDecimals } from "./format.js";
 
 const day = 86400;
@@ -36,12 +37,13 @@ export const isImported = (unit) => !Object.hasOwn(known, unit) && writerOf(unit
 function writerOf(unit) {
   const { factor, base, kind, symbol } = partsOf(unit);
   if (base !== undefined) return (value, digits) => withUnit(value * factor, base, digits);
+  if (currencyOf(unit)) return (value, digits) => withSign(number(value, digits), currencyOf(unit));
   if (kind === "suffix") return (value, digits) => `${number(value, digits)} ${symbol}`;
   if (kind === "si") return (value, digits) => number(value, digits).replace(/\D?$/, " $&") + symbol;
   return known[unit]?.write;
 }
 
-export const unitChoices = Object.entries(known).map(([name, { label }]) => [name, label]);
+export const unitChoices = [...Object.entries(known).map(([name, { label }]) => [name, label]), ...currencyChoices];
 export const stepsOf = (unit) => known[unit]?.steps;
 export const wholeOf = (unit) => known[unit]?.whole;
 
@@ -54,10 +56,11 @@ export function withUnit(value, unit, digits = 4) {
 
 /**
  * inTable is like withUnit, but a number without a unit, or with a mere suffix, may be money: it keeps its whole part
- * and at least two decimals, and all of them if it has no more than four.
+ * and at least two decimals, and all of them if it has no more than four. A currency has its own decimals.
  * @param {import("./format.js").Digits} digits
  */
 export function inTable(value, unit, digits = 4) {
+  if (currencyOf(unit) && Number.isFinite(value)) return money(value, currencyOf(unit), digits.decimals);
   const size = Math.abs(value);
   if (unit?.startsWith("suffix:") && size >= 1) return inTable(value, "number", digits) + unit.replace("suffix:", " ");
   const isPlain = (writerOf(unit) ?? number) === number;

@@ -37,7 +37,7 @@ export function saveFile(blob, title, extension) {
 }
 
 // dailyColumns says for each column whether it has only starts of days.
-function dailyColumns(data) {
+export function dailyColumns(data) {
   if (Array.isArray(data)) {
     return Object.keys(data[0] ?? {}).map((name) =>
       data.every((row) => row[name] === null || isMidnight(row[name])) && data.some((row) => row[name] !== null));

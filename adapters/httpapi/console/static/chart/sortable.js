@@ -2,6 +2,7 @@
 // A table that the reader can sort, and that shows its rows a page at a time.
 
 import { count } from "../base/format.js";
+import { isNumber } from "../base/longnumber.js";
 import { severityOf } from "../query/thresholds.js";
 import { el } from "../widgets/dom.js";
 import { describeLevels, withLevel } from "../widgets/level.js";
@@ -119,7 +120,7 @@ function worstLevel(record, fields) {
 function cell(field, record) {
   const key = field.key(record);
   const exact = typeof key === "number" ? field.plain(record) : key;
-  const title = typeof exact === "object" ? null : exact;
+  const title = typeof exact === "object" && !isNumber(exact) ? null : exact;
   const content = withLevel(field.show(record), field.level?.(record));
   return el("td", { class: field.numeric ? null : "text", title }, content);
 }

@@ -1,41 +1,48 @@
 // @ts-check
-// The rows of an SQL result, and their table. Both keep each value as the node wrote it.
+// The table of an SQL result. It sorts by the values that the node wrote, which its tooltips and its file have too.
 
+import { currencyOf } from "../base/currency.js";
 import { isNumber } from "../base/longnumber.js";
-import { inTable } from "../base/unit.js";
 import { decimalsOf } from "../query/look.js";
 import { levelOf, parseThresholds } from "../query/thresholds.js";
 import { el } from "../widgets/dom.js";
+import { dailyColumns } from "./csv.js";
 import { sortableTable } from "./sortable.js";
+import { hasFractions, numberWriter } from "./sqlnumbers.js";
 
 /**
- * rowsTable shows rows in their order. Numbers are rounded only if the user has chosen a unit or decimals.
+ * rowsTable shows rows in their order. A currency spares the columns of whole numbers beside one of fractions, which
+ * are mostly counts.
  * @param {Row[]} rows
  * @param {{unit: string, decimals?: string, thresholds?: string, state: import("./sortable.js").State}} options
  */
 export function rowsTable(rows, { unit, decimals, thresholds, state }) {
   if (rows.length === 0) return el("p", { class: "soft" }, "The statement returns no rows.");
   const steps = parseThresholds(thresholds);
-  const fields = Object.keys(rows[0]).map((name) => {
+  const names = Object.keys(rows[0]);
+  const columns = names.map((name) => rows.map((row) => row[name]));
+  const daily = dailyColumns(rows);
+  const sparesWhole = currencyOf(unit) !== undefined && columns.some(hasFractions);
+  const fields = names.map((name, i) => {
+    const isSpared = sparesWhole && !hasFractions(columns[i]);
+    const write = numberWriter(columns[i], isSpared ? { unit: "" } : { unit, decimals: decimalsOf({ decimals }) });
     /** @param {Row} row */
     const key = (row) => row[name];
     /** @param {Row} row */
-    const show = (row) => textOf(row[name], unit, decimalsOf({ decimals }));
+    const show = (row) => (isNumber(row[name]) ? write(row[name]) : textOf(row[name], { isDay: daily[i] }));
     /** @param {Row} row */
     const level = (row) => levelOf(row[name]?.valueOf(), steps);
-    return { id: name, title: name, numeric: rows.some((row) => isNumber(row[name])), key, show, level, plain: key };
+    return { id: name, title: name, numeric: columns[i].some(isNumber), key, show, level, plain: key };
   });
   return sortableTable(rows, fields, state, { keepsOrder: true });
 }
 
 /**
  * @param {unknown} value
- * @param {string} unit
- * @param {number} [decimals]
+ * @param {{ isDay: boolean }} column
  */
-function textOf(value, unit, decimals) {
-  if (isNumber(value) && decimals !== undefined) return inTable(Number(value), unit, { decimals });
-  if (isNumber(value)) return unit === "" ? String(value) : inTable(Number(value), unit, 6);
+function textOf(value, { isDay }) {
   if (value === null) return "–";
+  if (isDay) return String(value).split("T")[0];
   return typeof value === "object" ? JSON.stringify(value) : String(value);
 }

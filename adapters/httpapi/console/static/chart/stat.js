@@ -3,25 +3,62 @@
 
 import { count, moment } from "../base/format.js";
 import { isTotal } from "../query/functions.js";
+import { hasTop, isRanking } from "../query/look.js";
 import { distinct } from "../query/naming.js";
 import { el } from "../widgets/dom.js";
 import { describeLevels, withLevel } from "../widgets/level.js";
-import { tilesOf } from "./tiles.js";
+import { tilesMax, tilesOf } from "./tiles.js";
 import { changeText, valueText } from "./values.js";
 
+const rankedNumbersMax = 8; // more are a list
+
 /**
- * statTiles shows a single value without its name, unless the chart's text is "both". With "name", the name stands in
- * place of the value.
+ * statTiles returns the stat of some rows. On paper, a list has all of them.
  * @param {InstantRow[]} rows
  * @param {{ queries: (Query & { analysis?: { sorts?: boolean } })[], large?: boolean }} options
  */
 export function statTiles(rows, { queries, large }) {
   if (rows.length === 0) return el("p", { class: "soft" }, "No series have a value at this time.");
-  const [chart] = queries;
-  const ranked = queries.length === 1 && (isTotal(chart) || chart.analysis?.sorts);
-  const tiles = tilesOf(rows, chart, { ranked, large });
+  const ranked = queries.length === 1 && (isTotal(queries[0]) || queries[0].analysis?.sorts);
+  const chart = { ...queries[0], bar: barOf(rows, queries[0], { ranked }) };
   const isList = chart.bar === "ranking" || (chart.bar !== "" && rows.length > 1);
-  const showsNames = chart.text === "both" || (chart.text !== "name" && (isList || rows.length > 1));
+  const onScreen = tilesMax[large || hasTop(chart) ? "large" : "small"];
+  const root = el("div", { class: "stat" });
+  const fill = () => {
+    const limit = isList && document.documentElement.matches(".printing") ? Infinity : onScreen;
+    const tiles = tilesOf(rows, chart, { ranked, limit });
+    const levels = describeLevels(rows.map(({ level }) => level));
+    root.replaceChildren(drawTiles(tiles, chart, { isList, isAlone: rows.length === 1 }));
+    if (rows.length === tiles.length) return;
+    root.append(el("p", { class: "soft" },
+      `and ${count(rows.length - tiles.length)} more`, levels && `; ${levels} in all`));
+  };
+  root.addEventListener("printing-changed", fill);
+  fill();
+  return root;
+}
+
+/**
+ * barOf gives bars to the top series, and to many numbers that their query has ranked, which keep its order.
+ * @param {InstantRow[]} rows
+ * @param {Query} chart
+ * @param {{ ranked?: boolean }} options
+ */
+function barOf(rows, chart, { ranked }) {
+  if (isRanking(chart)) return "ranking";
+  const areNumbers = chart.text === "" && rows.every(({ text }) => text === undefined);
+  return chart.bar || (ranked && areNumbers && rows.length > rankedNumbersMax ? "gauge" : "");
+}
+
+/**
+ * drawTiles shows a single value without its name, unless the chart's text is "both". With "name", the name stands in
+ * place of the value.
+ * @param {import("./tiles.js").Tile[]} tiles
+ * @param {Query} chart
+ * @param {{ isList: boolean, isAlone: boolean }} options
+ */
+function drawTiles(tiles, chart, { isList, isAlone }) {
+  const showsNames = chart.text === "both" || (chart.text !== "name" && (isList || !isAlone));
   /** @param {import("./tiles.js").Tile} tile */
   const draw = (tile) => el("div", {},
     el("dt", { class: showsNames ? "soft" : "unseen" }, tile.name),
@@ -31,10 +68,7 @@ export function statTiles(rows, { queries, large }) {
       el("meter", { value: tile.filled })),
     comparison(tile),
     tile.asOf !== undefined && el("dd", { class: "as-of" }, `as of ${moment(tile.asOf)}`));
-  const levels = describeLevels(rows.map(({ level }) => level));
-  return el("div", {}, el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw)),
-    rows.length > tiles.length && el("p", { class: "soft" },
-      `and ${count(rows.length - tiles.length)} more`, levels && `; ${levels} in all`));
+  return el("dl", { class: isList ? "stat-list" : "stat-tiles" }, distinct(tiles).map(draw));
 }
 
 /**

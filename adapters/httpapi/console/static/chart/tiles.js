@@ -7,7 +7,7 @@ import { severityOf } from "../query/thresholds.js";
 
 /** @typedef {InstantRow & { filled?: number, share?: number }} Tile whose bar and share are from 0 to 1 */
 
-const tilesMax = { small: 24, large: 500 };
+export const tilesMax = { small: 24, large: 500 };
 const tilesInView = 6; // more may need scrolling
 
 /** @param {InstantRow} row */
@@ -30,10 +30,10 @@ const highestFirst = (a, b) =>
  * tilesOf returns the rows to show. None that it omits has a worse level than one of them.
  * @param {InstantRow[]} rows
  * @param {Query} chart
- * @param {{ ranked?: boolean, large?: boolean }} options ranked says that the most important rows come first
+ * @param {{ ranked?: boolean, limit?: number }} options ranked says that the most important rows come first
  * @returns {Tile[]}
  */
-export function tilesOf(rows, chart, { ranked = false, large = false } = {}) {
+export function tilesOf(rows, chart, { ranked = false, limit = tilesMax.small } = {}) {
   const tiles = chart.bar === "" ? rows : withBars(rows, chart);
   if (chart.bar === "ranking") tiles.sort(highestFirst);
   if (tiles.length <= tilesInView) return tiles;
@@ -43,7 +43,7 @@ export function tilesOf(rows, chart, { ranked = false, large = false } = {}) {
   const shown = [];
   for (const priority of [...new Set(tiles.map(priorityOf))].sort((a, b) => b - a)) {
     const equals = tiles.filter((tile) => priorityOf(tile) === priority);
-    const count = tilesMax[large ? "large" : "small"] - shown.length;
+    const count = limit - shown.length;
     shown.push(...(isRanked ? equals.slice(0, count) : outermost(equals, count)));
   }
   return shown;

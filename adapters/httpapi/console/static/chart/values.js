@@ -1,6 +1,7 @@
 // @ts-check
 // How stats, tables and legends write a value.
 
+import { currencyOf } from "../base/currency.js";
 import { grouped, number } from "../base/format.js";
 import { inTable, isDate, wholeOf } from "../base/unit.js";
 import { promDuration } from "../query/windows.js";
@@ -24,6 +25,7 @@ export function valueText({ value, unit = "", text, decimals }, digits = 4) {
   if (typeof value !== "number") return "–";
   if (!Number.isFinite(value)) return String(value).replace("Infinity", "Inf");
   if (decimals !== undefined) return inTable(value, unit, { decimals });
+  if (currencyOf(unit) !== undefined) return inTable(value, unit);
   return inTable(hasNoisyFraction(value, digits) ? Math.round(value) : value, unit, digitsFor(value, unit, digits));
 }
 

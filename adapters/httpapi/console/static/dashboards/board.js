@@ -2,13 +2,14 @@
 
 import { now } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
-import { counted, moment, period } from "../base/format.js";
+import { counted, moment } from "../base/format.js";
 import { preferredZone, useZone, zoneName } from "../base/zone.js";
 import { canCompare, comparisons } from "../query/comparison.js";
 import { isMonitored, metricsIn, wholeRange, youngRange } from "../query/fit.js";
 import { metricsOf, namesAllMetrics } from "../query/languages.js";
 import { dependsOnZone, hasRange, moves, queries, range, read } from "../query/query.js";
 import { calendarNameOf, isOpen, rangeNameOf } from "../query/range.js";
+import { daysText, rangeText } from "../query/rangetext.js";
 import { chosenIn } from "../query/variables.js";
 import { copyButton, el, escapeControls, keepFocus, options, update } from "../widgets/dom.js";
 import { canRefresh, comparisonSelect, timeRange, zoomed } from "../widgets/times.js";
@@ -256,25 +257,25 @@ export class Board {
     const time = moment(this.showsHistory ? Date.parse(this.fitted.to) : at);
     const isPaused = canRefresh(this.shownTime) && this.intervals().every((interval) => interval === "");
     const parts = [
-      this.editor === null && "built in", this.parameters.has("kiosk") && this.hiddenRange(), this.calendarDays(),
+      this.editor === null && "built in", this.parameters.has("kiosk") && this.hiddenRange(),
       isPaused && "paused", `${state} ${time} ${zoneName()}`,
     ];
-    update(this.note, parts.filter(Boolean).join(" · "));
+    const days = this.calendarDays(); // which the report names on paper
+    update(this.note, days !== "" && el("span", { class: "on-screen" }, `${days} · `),
+      parts.filter(Boolean).join(" · "));
     this.note.classList.toggle("problem", this.showsHistory || isPaused);
   }
 
   // hiddenRange names the time range in place of its controls, unless each panel names its own.
   hiddenRange() {
     if ((this.differ && this.override === null) || isOpen(this.shownTime)) return "";
-    const { from, to } = range(this.shownTime);
-    return rangeNameOf(this.shownTime) ?? `${moment(from)} – ${moment(to)}`;
+    return rangeNameOf(this.shownTime) ?? rangeText(range(this.shownTime));
   }
 
   // calendarDays names the dates of a period such as last month.
   calendarDays() {
     if ((this.differ && this.override === null) || calendarNameOf(this.shownTime) === undefined) return "";
-    const { from, to } = range(this.shownTime);
-    return [...new Set([from, to].map((start) => period({ start }, "1d")))].join(" – ");
+    return daysText(range(this.shownTime));
   }
 
   // shownPanels includes the repetitions and the enlarged one.

@@ -1,6 +1,7 @@
 // @ts-check
 // The layout of a dashboard's panels: rows that can be collapsed, and repetitions for each value of a variable.
 
+import { isRanking } from "../query/look.js";
 import { fillTitle } from "../query/variables.js";
 import { el } from "../widgets/dom.js";
 import { sameRow } from "./saved.js";
@@ -128,7 +129,7 @@ const classes = new Map([["stat", "stat-row"], ["hosts", "host-row"]]);
  * classOf puts a ranking among the charts, since it is as high as they are.
  * @param {Panel} panel
  */
-const classOf = ({ view, template }) => (template.bar === "ranking" ? undefined : classes.get(view)) ?? "chart-grid";
+const classOf = ({ view, template }) => (isRanking(template) ? undefined : classes.get(view)) ?? "chart-grid";
 
 /**
  * repetitions returns the values of the variables for each chosen value of one of them, up to more than can be shown.

@@ -8,11 +8,13 @@ import { fillChart, undefinedIn } from "../query/fillchart.js";
 import { measureExtent, overAllData } from "../query/fit.js";
 import { bothPeriods } from "../query/lines.js";
 import { drawingOf } from "../query/look.js";
+import { topsOf } from "../query/omitted.js";
 import {
   address, calendar, dependsOnZone, hasInput, inWords, moves, queries, range, read,
 } from "../query/query.js";
 import { isOpen, rangeNameOf, resolved } from "../query/range.js";
-import { subtitleOf } from "../query/reduction.js";
+import { newestText, rangeText } from "../query/rangetext.js";
+import { readerSubtitleOf, subtitleOf } from "../query/reduction.js";
 import { runInstant, runQueries } from "../query/run.js";
 import { choicesText, fillTitle } from "../query/variables.js";
 import { fillVariables } from "../query/windows.js";
@@ -50,13 +52,15 @@ export class Panel {
     this.tableState = {};
     this.link = el("a");
     this.subtitle = el("span", { class: "soft subtitle" });
-    this.ownRange = el("span", { class: "soft" });
+    this.authorSubtitle = el("span", { class: "soft subtitle advice" });
+    this.ownRange = el("span", { class: "soft own-range" });
     this.tools = el("div", { class: "tools" });
     this.content = el("div", { class: "content" }, el("span", { class: "soft" }, "Loading…"));
     this.notes = el("div", { class: "notes" });
     this.ageMark = el("div", { class: "old-values" });
     this.root = el("section", { class: `panel as-${this.view}` },
-      el("header", {}, el("h2", { title: saved.description }, this.link), this.subtitle, this.ownRange, this.tools),
+      el("header", {}, el("h2", { title: saved.description }, this.link),
+        this.subtitle, this.authorSubtitle, this.ownRange, this.tools),
       this.content, this.notes);
     const columns = parseColumns(this.template.columns).filter(({ hidden }) => !hidden);
     this.root.classList.toggle("many-columns", this.view === "table" && columns.length > columnsInHalf);
@@ -125,8 +129,7 @@ export class Panel {
 
   // showRange names the panel's time range, for a dashboard whose panels differ in it.
   showRange(shown) {
-    const { from, to } = range(this.query);
-    const text = rangeNameOf(this.query) ?? `${moment(from)} – ${moment(to)}`;
+    const text = rangeNameOf(this.query) ?? rangeText(range(this.query));
     this.ownRange.textContent = (shown || this.keepsRange) && !isOpen(this.query) ? text : "";
   }
 
@@ -142,15 +145,23 @@ export class Panel {
       }
       this.loadedRange = range(query);
       const hasData = this.view === "lines" ? this.showLines(query, result) : this.showValues(result);
-      this.subtitle.textContent = hasData ? [query.caption, subtitleOf(result.all)].filter(Boolean).join("; ") : "";
+      this.showSubtitles(hasData ? result : null);
       this.explain(result, hasData);
     } catch (failure) {
       if (signal.aborted) return;
-      this.subtitle.textContent = "";
+      this.showSubtitles(null);
       this.fill(null, false);
       this.explain({ results: [{ failure }] }, false);
     }
     this.root.classList.remove("outdated");
+  }
+
+  // showSubtitles describes a result, or nothing if that is null. The names of functions show only during an edit.
+  showSubtitles(result) {
+    const text = (describe) => (result === null ? "" :
+      [...topsOf(result.results), this.query.caption, describe(result.all)].filter(Boolean).join("; "));
+    this.subtitle.textContent = text((all) => readerSubtitleOf(all, { hasOwnWindow: this.window !== "auto" }));
+    this.authorSubtitle.textContent = text(subtitleOf);
   }
 
   // openRange returns the range of the samples, and names its end, so that old values do not pass for current ones.
@@ -158,7 +169,7 @@ export class Panel {
     await measureExtent(this.query, signal);
     signal.throwIfAborted();
     const ends = range(this.query);
-    this.ownRange.textContent = `${this.query.from ? moment(ends.from) : "all data"} until ${moment(ends.to)}`;
+    this.ownRange.textContent = `${this.query.from ? moment(ends.from) : "all data"} until ${newestText(ends.to)}`;
     return ends;
   }
 
@@ -180,6 +191,9 @@ export class Panel {
       "a table of them.";
     this.chart.root.hidden = false;
     this.chart.show(data, { ...span, ...drawingOf(query), label });
+    const [{ labels, hasLegend }] = data.lines;
+    const isNameless = data.lines.length === 1 && !hasLegend && Object.keys(labels).length === 0 && rows === null;
+    this.root.classList.toggle("named-by-title", isNameless && query.also.length === 0);
     this.mark(undefined); // its position is that of the previous range
     this.fill(this.large ? legend(data, this.chart) : names(data, this.chart, query.figures), true);
     return true;
@@ -187,6 +201,7 @@ export class Panel {
 
   showValues({ all, results, rows, sqlRows }) {
     if (sqlRows?.length > 0) {
+      this.root.classList.toggle("many-columns", Object.keys(sqlRows[0]).length > columnsInHalf);
       this.fill(rowsTable(sqlRows, { ...all[0], state: this.tableState }), false);
       return true;
     }

@@ -1,8 +1,8 @@
 // @ts-check
 // A dashboard on paper: the button that prints it, and what the controls would tell a reader of the screen.
 
-import { moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
+import { rangeText } from "../query/rangetext.js";
 import { choicesText } from "../query/variables.js";
 import { el } from "../widgets/dom.js";
 
@@ -46,7 +46,7 @@ export class Report {
     const { sharingTime, enlargement, differ, override, chosen, dashboard } = this.#board;
     const shown = enlargement.panel ?? sharingTime.find((/** @type {any} */ panel) => panel.loadedRange);
     const range = differ && override === null && !enlargement.panel ? undefined : shown?.loadedRange;
-    const period = range ? `${moment(range.from)} – ${moment(range.to)}` : "Each panel names its period";
+    const period = range ? rangeText(range) : "Each panel names its period";
     const visible = dashboard.variables.filter((/** @type {Variable} */ { hidden }) => !hidden)
       .map((/** @type {Variable} */ { name, title }) => [title || name, chosen?.get(name) ?? []]);
     this.root.replaceChildren(el("span", {},

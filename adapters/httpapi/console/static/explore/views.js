@@ -6,6 +6,7 @@ import { localZone, zoneName } from "../base/zone.js";
 import { isAggregate } from "../query/functions.js";
 import { coversRange } from "../query/languages.js";
 import { drawingOf, lookOf } from "../query/look.js";
+import { topsOf } from "../query/omitted.js";
 import { inWords, isLog, shortly, windowOf, zoneOf } from "../query/query.js";
 import { reducerOf } from "../query/reduce.js";
 import { endOf } from "../query/request.js";
@@ -75,7 +76,7 @@ export class LinesView {
     this.values.lastChild.replaceChildren(table);
   }
 
-  facts(chart, { all, rows, data: { times, lines } }) {
+  facts(chart, { all, results, rows, data: { times, lines } }) {
     const partial = new Set(lines.flatMap((line) => line.partial));
     const ends = [times.length > 1 && partial.has(times[0]) && "first", partial.has(times.at(-1)) && "last"];
     const zone = zoneOf(all[0]) === "" ? "" : ` in ${zoneOf(all[0])}`;
@@ -83,6 +84,7 @@ export class LinesView {
     const each = [...new Set(all.map(windowOf))].join(" or ");
     return [
       (lines.length > 0 || rows === null) && seriesCount(chart, lines),
+      ...topsOf(results),
       rows === null ? `a value each ${each}${zone}` : counted(rows.length, "row"),
       zone === "" && otherZone(),
       all.every(isAggregate) && "all samples",
@@ -127,11 +129,12 @@ export class InstantView {
     return statTiles(this.#columns.length === 0 ? this.#rows : this.#rows.map(named), { queries });
   }
 
-  facts(chart, { all, rows, sqlRows }) {
+  facts(chart, { all, results, rows, sqlRows }) {
     const when = (query) =>
       (coversRange(query) || reducerOf(query) ? "over the time range" : `at ${moment(endOf(query))}`);
     return [
       sqlRows === null ? counted(rows.length, "value") : counted(sqlRows.length, "row"),
+      ...topsOf(results),
       ...new Set(all.filter((query) => query.mode !== "sql").map(when)),
       otherZone(),
     ];

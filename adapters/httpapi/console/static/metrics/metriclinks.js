@@ -45,7 +45,7 @@ function cachedMetadata(signal) {
   return (/** @type {string[]} */ names) => {
     if (JSON.stringify(names) === described) return metadata;
     described = JSON.stringify(names);
-    metadata = fetchMetadata(AbortSignal.any([signal, AbortSignal.timeout(1000 * deadline)]), undefined).catch(() => {
+    metadata = fetchMetadata(signal, undefined).catch(() => {
       described = "";
       return () => ({});
     });
@@ -70,7 +70,7 @@ export function metricLinks(signal) {
       el("h2", {}, el("a", { href: "#/metrics" }, "Metrics")), links,
       more > 0 && el("a", { class: "more", href: "#/metrics" }, others));
   };
-  poll(15, signal, load, (/** @type {{ value?: Element, failure?: Error }} */ part) => {
+  poll(15, signal, load, (/** @type {{ value?: Element, failure: Error | undefined }} */ part) => {
     if (part.failure === undefined || isForbidden(part)) update(root, part.value);
     else update(root, el("p", { class: "problem" }, "The metrics are unknown. ", reasonOf(part.failure)));
   });

@@ -8,6 +8,7 @@ import { parseDuration } from "../promql/ruleexpr.js";
 import { hasBars } from "./look.js";
 import { growsWithWindow } from "./queryanalysis.js";
 import { range } from "./range.js";
+import { beginsWithSamples, completeUntil } from "./request.js";
 import { fillVariables, promDuration, widthOf, windowOf } from "./windows.js";
 
 /** @typedef {{ kind: string, text: string }} Token */
@@ -84,8 +85,9 @@ export function asBars(all, query, analysis) {
   const cutsFirst = firstBarOf(query, until, analysis) !== undefined;
   const isTotal = additive && (growsWithWindow(analysis) || analysis?.totalRanges?.includes(step / units.s));
   const summable = isTotal && (cutsFirst || from % step === 0); // and so covers nothing before the range
-  const partial = period === undefined && until % step !== 0 ? [startOf(until)] : [];
-  if (cutsFirst) partial.unshift(startOf(from));
+  const cutsLast = period === undefined && until % step !== 0 && completeUntil(query) < startOf(until) + step - 1;
+  const partial = cutsLast ? [startOf(until)] : [];
+  if (cutsFirst && !beginsWithSamples(query)) partial.unshift(startOf(from));
   return all.filter(({ points }) => (points.at(-1)?.[0] ?? Infinity) > from).map((one) => ({
     ...one, step, width: step, period, until, partial, additive, summable,
     points: one.points.filter(([time]) => time > from).map(([time, value]) => [startOf(time), value]),

@@ -36,19 +36,35 @@ export const statLooks = {
 };
 
 /**
+ * hasTop reports whether somebody has chosen to see only the highest series.
+ * @param {{ top: string }} chart
+ */
+export const hasTop = ({ top }) => Number(top) > 0;
+
+/**
+ * isRanking reports whether a stat is a sorted list with bars, as its top series always are.
+ * @param {{ view: string, bar: string, top: string }} chart
+ */
+export const isRanking = (chart) =>
+  chart.view === "stat" && (chart.bar === "ranking" || (chart.bar === "" && hasTop(chart)));
+
+/**
  * statLooksFor returns the keys of statLooks that suit the queries of a stat.
  * @param {Query[]} queries
  */
-export const statLooksFor = (queries) =>
-  Object.keys(statLooks).filter((look) => look !== "shares" || queries.every(isAdditive));
+export function statLooksFor(queries) {
+  const unsuited = [!queries.every(isAdditive) && "shares", queries.some(hasTop) && "numbers"];
+  return Object.keys(statLooks).filter((look) => !unsuited.includes(look));
+}
 
 /**
  * statLookOf returns a key of statLooks.
  * @param {Query} chart
  */
-export function statLookOf({ bar, shares }) {
-  if (bar === "ranking") return shares === "1" ? "shares" : "ranking";
-  return bar === "" ? "numbers" : "gauges";
+export function statLookOf(chart) {
+  if (chart.bar === "ranking") return chart.shares === "1" ? "shares" : "ranking";
+  if (isRanking(chart)) return "ranking";
+  return chart.bar === "" ? "numbers" : "gauges";
 }
 
 export const tops = ["5", "10", "20", "50", "100", "500"].map((n) => [n, `top ${n}`]);

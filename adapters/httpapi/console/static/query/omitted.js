@@ -4,6 +4,7 @@
 import { request, url } from "../base/api.js";
 import { count } from "../base/format.js";
 import { keepsBothEnds } from "./extremes.js";
+import { hasTop } from "./look.js";
 import { iso } from "./range.js";
 import { linesMax } from "./request.js";
 
@@ -14,13 +15,34 @@ import { linesMax } from "./request.js";
 export const isTruncation = (warning) => warning.includes("truncated");
 
 /**
- * omissionOf returns a warning if a result lacks series.
- * @param {Query} query
- * @param {{shown: number, received: number, total: number, truncated: boolean, hasOthers?: boolean}} result whose total
- *   may be NaN
+ * The numbers of a result's series. The total may be NaN.
+ * @typedef {{shown: number, received: number, total: number, truncated: boolean, hasOthers?: boolean}} Counts
  */
-export function omissionOf(query, { shown, received, total, truncated, hasOthers }) {
-  if (total <= shown) return undefined;
+
+/**
+ * topOf returns "Top 10 of 583" if a result has the highest series, and lacks the others by its author's choice.
+ * @param {Query} query
+ * @param {Counts} counts
+ */
+export function topOf(query, { shown, total, truncated }) {
+  if (total <= shown || truncated || !hasTop(query)) return undefined;
+  return Number.isNaN(total) ? `Top ${count(shown)}` : `Top ${count(shown)} of ${count(total)}`;
+}
+
+/**
+ * topsOf returns the different texts of topOf that the results of a chart have.
+ * @param {{ top?: string }[]} results
+ */
+export const topsOf = (results) => [...new Set(results.flatMap(({ top }) => top ?? []))];
+
+/**
+ * omissionOf returns a warning if a result lacks series for another reason.
+ * @param {Query} query
+ * @param {Counts} counts
+ */
+export function omissionOf(query, counts) {
+  const { shown, received, total, truncated, hasOthers } = counts;
+  if (total <= shown || topOf(query, counts) !== undefined) return undefined;
   const advice = shown < linesMax({ ...query, top: "all" }) ? "Under Options, set Series to all." : "Narrow the query.";
   if (hasOthers) {
     const others = Number.isNaN(total) ? `All but ${count(shown)}` : `${count(total - shown)} of ${count(total)}`;

@@ -5,7 +5,7 @@ import { milliseconds, units } from "../base/format.js";
 import { selectorsIn } from "../promql/selector.js";
 import { barPeriodOf, hasTotal, lastBarOf } from "./bars.js";
 import { coarseInterval } from "./events.js";
-import { functionOf, isAggregate, labelOf } from "./functions.js";
+import { functionOf, isAggregate, isTotal, labelOf } from "./functions.js";
 import { followsWindows } from "./languages.js";
 import { hasBars } from "./look.js";
 import { reducerOf } from "./reduce.js";
@@ -13,6 +13,7 @@ import { averagesSamples } from "./translate.js";
 import { promDuration, widthOf, windowOf } from "./windows.js";
 
 const last = "last sample";
+const windowNames = new Map([["1m", "minute"], ["1h", "hour"], ["1d", "day"], ["1w", "week"], ["1mo", "month"]]);
 
 /**
  * impliedReduction returns the function that reduces several samples of a series to one value, if the form does not
@@ -29,10 +30,24 @@ function impliedReduction(query) {
 }
 
 /**
- * subtitleOf names the functions of a panel's queries, which its title need not do: "sum per 1mo".
+ * subtitleOf names the functions of a panel's queries for its author: "sum per 1mo".
  * @param {Query[]} queries
  */
 export const subtitleOf = (queries) => listed(queries.map(describe));
+
+/**
+ * readerSubtitleOf has only what a title cannot say: how samples were reduced unasked, and the automatic window of a
+ * total.
+ * @param {Query[]} queries
+ * @param {{ hasOwnWindow: boolean }} panel whose window is the same in every time range
+ */
+export function readerSubtitleOf(queries, { hasOwnWindow }) {
+  return listed(queries.map((query) => {
+    if (!isAggregate(query)) return describeImplied(query);
+    const growsWithWindow = query.view === "" && (isTotal(query) || query.agg === "count_distinct");
+    return growsWithWindow && !hasOwnWindow ? `per ${windowNames.get(windowOf(query)) ?? windowOf(query)}` : "";
+  }));
+}
 
 /**
  * reductionsOf is the subtitle for Explore, whose title names the functions that were chosen.

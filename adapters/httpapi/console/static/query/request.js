@@ -1,6 +1,7 @@
 // What the requests of all sources share: their limits, times and filters.
 
-import { partialWindows } from "../base/calendar.js";
+import { now } from "../base/api.js";
+import { partialWindows, windowAt } from "../base/calendar.js";
 import { filtersOf } from "../promql/filter.js";
 import { isTimeWeighted } from "./functions.js";
 import { coversRange, hasWindows, languageOf } from "./languages.js";
@@ -16,7 +17,31 @@ export const linesMax = (query) =>
 // partialTimes returns the starts of the windows that the chart of a query covers only in part.
 export function partialTimes(query) {
   if (!hasWindows(query)) return [];
-  return partialWindows({ from: range(query).from, to: elapsedEnd(query) }, windowOf(query));
+  const window = windowOf(query);
+  const { from } = range(query);
+  const start = beginsWithSamples(query) ? windowAt(from, window).start : from;
+  const end = Math.min(completeUntil(query), windowAt(elapsedEnd(query), window).end - 1);
+  return partialWindows({ from: start, to: end }, window);
+}
+
+// withoutFalseCuts drops the windows that a node calls partial only because the range ends where the samples do.
+export function withoutFalseCuts(marked, query) {
+  if (query.span !== "all" || !hasWindows(query)) return marked;
+  const partial = partialTimes(query);
+  const cut = partialWindows({ from: range(query).from, to: elapsedEnd(query) }, windowOf(query));
+  return marked.filter((start) => partial.includes(start) || !cut.includes(start));
+}
+
+// beginsWithSamples reports whether a range begins with the oldest sample, and so cuts nothing from its first window.
+export const beginsWithSamples = (query) => query.span === "all" && range(query).from === query.extent.from;
+
+// completeUntil returns the time up to which a query has all samples. A range that ends with the newest sample has all
+// of that day, once it is over. Later days may be missing from an import, and a held value counts beyond its sample.
+export function completeUntil(query) {
+  const end = elapsedEnd(query);
+  if (query.span !== "all" || end !== query.extent.to || isTimeWeighted(query)) return end;
+  const endOfDay = windowAt(end - 1, "1d").end - 1;
+  return endOfDay < now() ? Math.max(end, endOfDay) : end;
 }
 
 // isoEnd writes the end of a range. Samples have microseconds, so a day does not end with 23:59:59.999.

@@ -15,7 +15,7 @@ import { decimalsOf, hasBars, isStacked, statLookOf } from "./look.js";
 import { mapperOf } from "./mappings.js";
 import { merged } from "./merge.js";
 import { briefNames, distinct, named } from "./naming.js";
-import { isTruncation, omissionOf } from "./omitted.js";
+import { isTruncation, omissionOf, topOf } from "./omitted.js";
 import { addsUp, fetchUnlisted, fetchWhole, othersOf } from "./others.js";
 import { problemOf } from "./problem.js";
 import { hasInput, linesMax, queries, range, shortly, widthOf, windowOf } from "./query.js";
@@ -107,7 +107,8 @@ function runAll(all, ends, convert, signal) {
 
 // run sends the requests of a prepared query. It returns them, the response or failure, the series that convert finds
 // in it, their unit, the warnings, whether series are missing (incomplete), whether one more adds those up
-// (hasOthers), the sum of the missing ones for the shares of a ranking (unlisted), and whether the query orders them.
+// (hasOthers), the sum of the missing ones for the shares of a ranking (unlisted), whether the query orders them, and
+// the words for a chosen limit (top).
 async function run(query, convert, signal) {
   const source = sourceOf(query);
   const { analysis, unanalyzed, spacing: { failure: unmeasured } } = query;
@@ -137,7 +138,9 @@ async function run(query, convert, signal) {
     if (incomplete && isAdditive(query) && query.view === "stat" && statLookOf(query) === "shares") {
       unlisted = await fetchUnlisted(sent, series, query, signal).catch(() => NaN);
     }
-    const omission = omissionOf(query, { shown: series.length, received, total, truncated, hasOthers });
+    const counts = { shown: series.length, received, total, truncated, hasOthers };
+    const omission = omissionOf(query, counts);
+    const top = topOf(query, counts);
     const collapsed = series.reduce((sum, one) => sum + (one.collapsed ?? 0), 0);
     const warnings = [
       ...ofNode.filter((text) => !isTruncation(text)), ...caveats, omission, ...query.remarks ?? [],
@@ -147,7 +150,7 @@ async function run(query, convert, signal) {
     ].filter(Boolean);
     if (hasOthers) series.push(othersOf(whole, series));
     const ordered = source.isOrdered(analysis);
-    const result = { requests: sent, response, series, unit, warnings, incomplete, hasOthers, unlisted, ordered };
+    const result = { requests: sent, response, series, unit, warnings, incomplete, hasOthers, unlisted, ordered, top };
     const read = (earlier) => readAll({ ...earlier, legend, hostNames }, convert, signal);
     return await withEarlier(result, query, { read, signal });
   } catch (failure) {

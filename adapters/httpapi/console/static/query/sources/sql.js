@@ -10,7 +10,7 @@ import { hasWindows } from "../languages.js";
 import { keyOf } from "../lines.js";
 import { named } from "../naming.js";
 import { iso, range } from "../range.js";
-import { isoEnd, partialTimes } from "../request.js";
+import { isoEnd, partialTimes, withoutFalseCuts } from "../request.js";
 import { literal } from "../sqllexer.js";
 import { requestOf } from "../sqlvariables.js";
 import { fillVariables, widthOf, windowOf } from "../windows.js";
@@ -31,8 +31,8 @@ export const sql = {
     const cut = partialTimes(query);
     const summable = hasWindows(query) && sql.addsOverTime(query) && !beyondTotals.test(query.sql);
     return named(ofRows(rows).map((one) => ({
-      ...one, step, summable, partial: [...cut, ...one.partial], provisional: one.partial.length > 0,
-      collapsed: one.points.length - new Map(one.points).size,
+      ...one, step, summable, partial: [...cut, ...withoutFalseCuts(one.partial, query)],
+      provisional: one.partial.length > 0, collapsed: one.points.length - new Map(one.points).size,
     })), query);
   },
 
