@@ -46,6 +46,7 @@ var calmViews = []view{
 		"mode": {"promql"}, "span": {"1h"}, "legend": {"{{__host__}}"}, "style": {"bars"}, "stack": {"1"},
 		"promql": {"sum by (instance) (\n  increase(node_network_transmit_bytes_total[$__window])\n)"},
 	}.Encode(), shows("db-02"), true},
+	{"report", "#/dashboards?name=Weekly+report", shows("Top 10 of") + " && " + shows("Portugal"), true},
 }
 
 var outageViews = []view{
@@ -84,6 +85,9 @@ var (
 	desktop = []look{{"", 1440, 900, false}, {"-dark", 1440, 900, true}}
 	phone   = []look{{"-phone", 390, 1400, false}, {"-phone-dark", 390, 1400, true}}
 )
+
+// heights has the views that need more than a screen.
+var heights = map[string]int64{"report": 1000}
 
 func main() {
 	binary := flag.String("binary", "bin/raftmetrics", "the server to run")
@@ -131,6 +135,9 @@ func (s scene) run(binary, out string, all bool) (err error) {
 	if err := site.Fill(ctx, client); err != nil {
 		return err
 	}
+	if err := fillShop(ctx, client); err != nil {
+		return err
+	}
 	page, err := browser.Open(ctx)
 	if err != nil {
 		return err
@@ -151,12 +158,12 @@ func (s scene) takeAll(page *browser.Page, server, out string, all bool) ([]stri
 	}
 	var names []string
 	for _, l := range looks {
-		if err := page.Look(l.width, l.height, l.dark); err != nil {
-			return nil, err
-		}
 		for _, v := range s.views {
 			if !all && !v.inDocs {
 				continue
+			}
+			if err := page.Look(l.width, max(l.height, heights[v.name]), l.dark); err != nil {
+				return nil, err
 			}
 			name := filepath.Join(out, "console-"+v.name+l.suffix+".png")
 			names = append(names, name)
