@@ -131,7 +131,9 @@ func runAlertHistory(ctx context.Context, s *session) error {
 		return err
 	}
 	silences = slices.DeleteFunc(silences, func(one listedSilence) bool {
-		return silenceTime(one.EndsAt).UnixMilli() < from || silenceTime(one.StartsAt).UnixMilli() > to
+		start, end := silenceTime(one.StartsAt), silenceTime(one.EndsAt)
+		isCancelled := !start.Before(end) // before it began
+		return isCancelled || end.UnixMilli() < from || start.UnixMilli() > to
 	})
 	whole["silences"] = silences
 	if text, err = json.Marshal(whole); err != nil {

@@ -35,7 +35,7 @@ type alertResponse struct {
 	ActiveAt        time.Time         `json:"activeAt"`
 	KeepFiringSince time.Time         `json:"keepFiringSince,omitzero"`
 	Value           string            `json:"value"`
-	// Suppressed is added here: "silenced", "inhibited" or both.
+	// Suppressed is added here: any of "silenced", "inhibited" and "muted".
 	Suppressed []string `json:"suppressed,omitempty"`
 	// Notified is added here too.
 	Notified []notified `json:"notified,omitempty"`
@@ -43,11 +43,31 @@ type alertResponse struct {
 	routedKey string // of the labels that receivers see; empty unless the alert is routed
 }
 
-// routedAlert is the part that is shown of an alert of GET /api/v2/alerts.
+// routedAlert is the part that is shown of an alert of GET /api/v2/alerts/groups.
 type routedAlert struct {
 	Labels, RuleLabels, Annotations map[string]string
 	StartsAt                        time.Time
-	Status                          struct{ SilencedBy, InhibitedBy []string }
+	Status                          struct{ SilencedBy, InhibitedBy, MutedBy []string }
+}
+
+// routedGroup is a notification group. Only the list of groups names the time intervals that mute an alert.
+type routedGroup struct{ Alerts []routedAlert }
+
+// distinctAlerts returns each alert once. An alert is in a group for each of its routes, and is muted only if all are.
+func distinctAlerts(groups []routedGroup) (alerts []routedAlert) {
+	indexes := map[string]int{}
+	for _, g := range groups {
+		for _, a := range g.Alerts {
+			key := rule.LabelsKey(a.Labels)
+			if i, found := indexes[key]; !found {
+				indexes[key] = len(alerts)
+				alerts = append(alerts, a)
+			} else if len(a.Status.MutedBy) == 0 {
+				alerts[i] = a
+			}
+		}
+	}
+	return alerts
 }
 
 // merge marks the suppressed alerts, and adds those that other programs have posted. It reports whether there were any.
@@ -64,6 +84,9 @@ func (r *alertsResponse) merge(routed []routedAlert) (changed bool) {
 		}
 		if len(a.Status.InhibitedBy) > 0 {
 			suppressed = append(suppressed, "inhibited")
+		}
+		if len(a.Status.MutedBy) > 0 {
+			suppressed = append(suppressed, "muted")
 		}
 		routedKey := rule.LabelsKey(a.Labels)
 		if a.RuleLabels != nil {
@@ -106,11 +129,11 @@ func fetchAlerts(ctx context.Context, s *session) (response alertsResponse, text
 	if err := json.Unmarshal(text, &response); err != nil {
 		return response, nil, fmt.Errorf("read the server's response: %w", err)
 	}
-	routed, err := fetchJSON[[]routedAlert](ctx, s, client.Request{Path: "/api/v2/alerts"})
+	groups, err := fetchJSON[[]routedGroup](ctx, s, client.Request{Path: "/api/v2/alerts/groups"})
 	if err != nil {
-		s.warn([]string{"silences, inhibitions and posted alerts are not shown: " + err.Error()})
+		s.warn([]string{"suppressions and posted alerts are not shown: " + err.Error()})
 	}
-	isMerged := response.merge(routed)
+	isMerged := response.merge(distinctAlerts(groups))
 	isNotified := response.addNotified(ctx, s)
 	if !isMerged && !isNotified {
 		return response, text, nil

@@ -6,7 +6,7 @@ import (
 )
 
 func TestAlerts(t *testing.T) {
-	const request, routed = "GET /api/v1/alerts", "GET /api/v2/alerts"
+	const request, routed = "GET /api/v1/alerts", "GET /api/v2/alerts/groups"
 	f := &fake{t: t, results: map[string]string{request: `{"status":"success","data":{"alerts":[]}}`, routed: `[]`}}
 	f.expect("alerts", 0, f.results[request], request, routed)
 	const pending = `{"labels":{"alertname":"Slow","host":"b","az":"x"},"annotations":{},"state":"pending","activeAt":"2026-01-02T03:04:05.5Z","value":"1.5e+00"}`
@@ -41,13 +41,14 @@ pending  Slow   az=x host=b  2026-01-02 03:04:05    1.5`,
 }
 
 func TestSuppressedAndPostedAlerts(t *testing.T) {
-	const ofRules, routed = "GET /api/v1/alerts", "GET /api/v2/alerts"
+	const ofRules, routed = "GET /api/v1/alerts", "GET /api/v2/alerts/groups"
 	const high = `"alerts":[{"labels":{"alertname":"High","site":"a"},"status":"firing"}]`
 	f := &fake{t: t, results: map[string]string{
 		ofRules: `{"status":"success","data":{"alerts":[` +
 			`{"labels":{"alertname":"High"},"annotations":{},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"2"}]}}`,
-		routed: `[{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},"status":{"inhibitedBy":["1"]}},` +
-			`{"labels":{"alertname":"Backup"},"startsAt":"2026-01-02T05:00:00Z","status":{"silencedBy":["id"]}}]`,
+		routed: `[{"alerts":[` +
+			`{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},"status":{"inhibitedBy":["1"]}},` +
+			`{"labels":{"alertname":"Backup"},"startsAt":"2026-01-02T05:00:00Z","status":{"silencedBy":["id"]}}]}]`,
 		"GET /alerts/notifications": `{"notifications":[` +
 			`{"time":"2026-01-02T04:03:00Z","receiver":"pager","result":"failed",` + high + `},` +
 			`{"time":"2026-01-02T04:02:00Z","receiver":"pager","result":"delivered",` + high + `},` +
@@ -65,6 +66,25 @@ func TestSuppressedAndPostedAlerts(t *testing.T) {
 	}
 	f.results[routed] = `422 "no quorum"`
 	f.expect("alerts", 3, "posted alerts are not shown", ofRules, routed)
+}
+
+// TestMutedAlerts has an alert with two routes, which notifies unless a time interval mutes both.
+func TestMutedAlerts(t *testing.T) {
+	const alert = `{"alerts":[{"labels":{"alertname":"High"},"startsAt":"2026-01-02T05:00:00Z","status":`
+	const muted, active = alert + `{"mutedBy":["nights"]}}]}`, alert + `{"mutedBy":[]}}]}`
+	for groups, want := range map[string]string{
+		muted: "muted", muted + "," + muted: "muted", muted + "," + active: "", active + "," + muted: "",
+	} {
+		f := &fake{t: t, results: map[string]string{
+			"GET /api/v1/alerts":        `{"status":"success","data":{"alerts":[]}}`,
+			"GET /api/v2/alerts/groups": "[" + groups + "]",
+			"GET /alerts/notifications": `{"notifications":[]}`,
+		}}
+		_, out, _ := f.run("alerts", "-o", "csv")
+		if _, rows, _ := strings.Cut(out, "\n"); rows != "firing,High,,2026-01-02T05:00:00Z,,,"+want+",\n" {
+			t.Errorf("the groups %s give\n%s, want one alert that is suppressed as %q", groups, out, want)
+		}
+	}
 }
 
 func TestTargets(t *testing.T) {
@@ -112,6 +132,7 @@ func TestAlertHistory(t *testing.T) {
 			`"alerts":[{"labels":{"alertname":"High","site":"a"},"status":"firing"}],"unlisted_alerts":2}]}`,
 		"GET /api/v2/silences": `[` +
 			silence + `"startsAt":"2026-01-02T04:00:00.000Z","endsAt":"2026-01-02T05:00:00.000Z"},` +
+			silence + `"startsAt":"2026-01-02T06:00:00.000Z","endsAt":"2026-01-02T06:00:00.000Z"},` + // cancelled
 			silence + `"startsAt":"2026-01-01T04:00:00.000Z","endsAt":"2026-01-01T05:00:00.000Z"}]`,
 	}}
 	code, out, errs := f.run("alerts", "--from", "2026-01-02", "-o", "csv")

@@ -52,7 +52,8 @@ func TestStatusNeedsAReportOfEachPeer(t *testing.T) {
 func TestListsHaveBothNames(t *testing.T) {
 	f := &fake{t: t, results: map[string]string{}}
 	for _, path := range []string{
-		"/series", "/cluster", "/rules", "/queries", "/api/v1/targets", "/api/v1/alerts", "/api/v2/alerts",
+		"/series", "/cluster", "/rules", "/queries", "/api/v1/targets", "/api/v1/alerts",
+		"/api/v2/alerts/groups",
 	} {
 		f.results["GET "+path] = `403 {}`
 	}
