@@ -312,8 +312,8 @@ func promRead(name string) string {
 // operation that is missing from attempts fails the test.
 func TestRestrictedTokenSeesNothingElse(t *testing.T) {
 	tokens := write(t, `root admin token-of-root
-alpha read,write{team="alpha"} token-of-alpha
-named read{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
+alpha read,write,alerts{team="alpha"} token-of-alpha
+named read,alerts{__name__=~"alpha_.*|shared",team!="bravo"} token-of-named
 `)
 	n := newNode(t, map[string]string{"TOKENS_FILE": tokens, "STORAGE": "memory", "SHARDS": "2"})
 	err := during(t, n, func() {

@@ -27,13 +27,16 @@ const (
 	Write // stores samples
 	// Silence creates, changes and ends silences.
 	Silence
+	// Alerts lets a Read with a pattern include alerts. No route requires it: the Permission hides alerts without it.
+	Alerts
 	Admin // everything, including deletes and cluster changes
 	// ReadAll is Read for requests that concern all series and so cannot be restricted by a pattern.
 	ReadAll
 )
 
 var scopeNames = [...]string{
-	Anyone: "", Known: "any", Read: "read", Write: "write", Silence: "silence", Admin: "admin", ReadAll: "read",
+	Anyone: "", Known: "any", Read: "read", Write: "write", Silence: "silence", Alerts: "alerts", Admin: "admin",
+	ReadAll: "read",
 }
 
 // String returns the scope as it is written in a token file.
@@ -121,10 +124,17 @@ func (c Caller) Permission() inbound.Permission {
 func (c Caller) isExpired(now time.Time) bool { return !c.until.IsZero() && now.After(c.until) }
 
 // Scopes lists the caller's scopes in the format of a token file.
-func (c Caller) Scopes() string {
+func (c Caller) Scopes() string { return c.scopesWhere(func(Scope) bool { return true }) }
+
+// RestrictedScopes is Scopes for those that have a pattern.
+func (c Caller) RestrictedScopes() string {
+	return c.scopesWhere(func(s Scope) bool { return !c.part(s).IsAll() })
+}
+
+func (c Caller) scopesWhere(isListed func(Scope) bool) string {
 	var names []string
 	for s, has := range c.scopes {
-		if has {
+		if has && isListed(Scope(s)) {
 			names = append(names, Scope(s).String())
 		}
 	}

@@ -195,3 +195,19 @@ func TestSilenceTakesNoPattern(t *testing.T) {
 		}
 	}
 }
+
+func TestAlertsFollowTheSelectorOfRead(t *testing.T) {
+	for scopes, wantHidden := range map[string]bool{
+		`read{a="b"}`: true, `read,write{a="b"}`: true, `read,alerts{a="b"}`: false, `read{a="b"},alerts`: false,
+		`alerts,read,write{a="b"}`: false, `read{a="b"},alerts,write{c="d"}`: false,
+		"read": false, "read,silence": false, "read,alerts": false, `write{a="b"},read`: false, "admin": false,
+	} {
+		tokens := NewTokens()
+		err := tokens.Replace([]byte("team " + scopes + " a-token-of-team"))
+		c, _ := tokens.Find("a-token-of-team", nil)
+		if p := c.Permission(); err != nil || p.Reads.HidesAlerts() != wantHidden || p.Writes.HidesAlerts() {
+			t.Errorf("%s: %v, reads %v and writes %v, want alerts hidden from reads=%v",
+				scopes, err, p.Reads, p.Writes, wantHidden)
+		}
+	}
+}

@@ -29,8 +29,8 @@ const (
 
 // lineFormat and limitFormat follow "expected" in parse errors.
 const (
-	lineFormat = `name scope[,scope] token, with the scopes read, write, silence and admin; read and write may ` +
-		`have a pattern, such as read{team="a"}`
+	lineFormat = `name scope[,scope] token, with the scopes read, write, alerts, silence and admin; read and ` +
+		`write may have a pattern, such as read{team="a"}`
 	limitFormat = "until=YYYY-MM-DD, requests-at-once=20 or samples-per-second=10000, each once"
 )
 
@@ -193,12 +193,16 @@ func parseScopes(c *Caller, text string) error {
 			return fmt.Errorf(`has a wrong pattern: %w; expected one such as %s{team="a"} or %s{__name__=~"app_.*"}`,
 				err, s, s)
 		}
+		if s == Alerts && !slices.Contains(open, Read) {
+			return errors.New(`has a pattern for alerts alone; expected one for read, such as read,alerts{team="a"}`)
+		}
 		for _, s := range open {
 			switch s {
 			case Read:
 				c.permission.Reads = part
 			case Write:
 				c.permission.Writes = part
+			case Alerts: // follows the pattern of read
 			case Silence:
 				return errSilenceWithPattern
 			default:
@@ -206,6 +210,17 @@ func parseScopes(c *Caller, text string) error {
 			}
 		}
 		open = nil
+	}
+	if !c.permission.Reads.IsAll() && !c.scopes[Alerts] {
+		c.permission.Reads = c.permission.Reads.WithoutAlerts()
+	}
+	return checkScopes(c)
+}
+
+// checkScopes rejects scopes that do not go together.
+func checkScopes(c *Caller) error {
+	if c.scopes[Alerts] && !c.May(Read) {
+		return errors.New(`has alerts without read; expected both, such as read,alerts{team="a"}`)
 	}
 	if c.scopes[Silence] && !c.IsUnrestricted() {
 		return errSilenceWithPattern

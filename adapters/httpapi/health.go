@@ -67,6 +67,9 @@ func (s *Server) getHealth(x *response.Exchange, r *http.Request, _ map[string]s
 		}
 	}
 	x.Header().Set("X-RaftMetrics-Scopes", x.Caller.Scopes())
+	if restricted := x.Caller.RestrictedScopes(); restricted != "" {
+		x.Header().Set("X-RaftMetrics-Restricted-Scopes", restricted)
+	}
 	x.SendJSON(r, status, appendHealth(nil, h, now))
 	return nil
 }

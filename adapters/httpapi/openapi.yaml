@@ -956,7 +956,7 @@ paths:
         - &receiverMatchers {name: receiver_matchers, in: query, description: Matchers for the labels of receivers, schema: {type: array, items: {type: string}}}
       responses:
         "200":
-          description: The receivers; for a token with a selector, those of its alerts
+          description: The receivers; for a token with a selector, which needs the scope alerts, those of its alerts
           content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Receiver"}}}}
         default: *alertmanagerError
   /api/v2/alerts:
@@ -964,6 +964,7 @@ paths:
       operationId: listAlerts
       tags: [Alertmanager]
       summary: List the firing alerts of rules and of other programs
+      description: &alertsScope A token whose read has a selector needs the scope alerts, and gets the alerts that it matches.
       security: *agents
       parameters:
         - &alertFilter {name: filter, in: query, description: 'Matchers such as severity="critical"', schema: {type: array, items: {type: string}}}
@@ -1006,6 +1007,7 @@ paths:
       operationId: listAlertGroups
       tags: [Alertmanager]
       summary: List the firing alerts in the groups in which they are sent
+      description: *alertsScope
       security: *agents
       parameters:
         - *alertFilter
@@ -1166,6 +1168,7 @@ paths:
       tags: [Health]
       security: *readers
       summary: Firing alerts, counted by name and severity
+      description: *alertsScope
       parameters: [$ref: "#/components/parameters/timeout"]
       responses:
         "200":
@@ -2008,13 +2011,15 @@ paths:
       summary: The health of the node
       description: >-
         InfluxDB clients, which send Token or Basic, get pass or fail as the status. If their token may only write, the
-        response has only name, status, message and version, and follows /readyz.
+        response has only name, status, message and version, and follows /readyz. A token whose read has a selector gets
+        only the problems that reject requests, and with the scope alerts those that hold alerts back.
       security: *agents
       responses:
         "200": &health
           description: The node's health; degraded means that it needs an operator's attention
           headers:
             X-RaftMetrics-Scopes: {schema: {type: string}, description: "The scopes of the request's token, such as read,write"}
+            X-RaftMetrics-Restricted-Scopes: {schema: {type: string}, description: "The scopes that have a selector, if any"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
         "503": *health
         default: {$ref: "#/components/responses/Error"}

@@ -11,7 +11,7 @@ import (
 
 var _ inbound.Routing = (*Routing)(nil)
 
-// Routing shows restricted callers only their own alerts.
+// Routing shows restricted callers only their own alerts, and rejects those whose permission hides alerts.
 type Routing struct{ next inbound.Routing }
 
 // NewRouting returns the port that guards next.
@@ -33,7 +33,7 @@ func (a *Routing) RoutingStatus(ctx context.Context) (inbound.RoutingStatus, err
 
 // Receivers implements inbound.Routing. A restricted caller gets those that its alerts are routed to.
 func (a *Routing) Receivers(ctx context.Context) ([]routing.Receiver, error) {
-	p, err := inbound.PermissionOf(ctx)
+	p, err := permissionForAlerts(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (a *Routing) Receivers(ctx context.Context) ([]routing.Receiver, error) {
 
 // AlertGroups implements inbound.Routing. A caller gets the alerts whose series of ALERTS it may read.
 func (a *Routing) AlertGroups(ctx context.Context) (inbound.AlertGroups, error) {
-	p, err := inbound.PermissionOf(ctx)
+	p, err := permissionForAlerts(ctx)
 	if err != nil {
 		return inbound.AlertGroups{}, err
 	}
@@ -73,6 +73,15 @@ func (a *Routing) AlertGroups(ctx context.Context) (inbound.AlertGroups, error) 
 	return own, nil
 }
 
+// permissionForAlerts returns the caller's permission, or an error if that hides alerts.
+func permissionForAlerts(ctx context.Context) (inbound.Permission, error) {
+	p, err := inbound.PermissionOf(ctx)
+	if err == nil && p.Reads.HidesAlerts() {
+		return p, metric.ErrAlertsHidden
+	}
+	return p, err
+}
+
 // mayRead is false for an alert whose labels cannot be those of a series.
 func mayRead(reads metric.Part, a *routing.Alert) bool {
 	list := []metric.Tag{{Key: "alertstate", Value: "firing"}}
@@ -81,7 +90,7 @@ func mayRead(reads metric.Part, a *routing.Alert) bool {
 			list = append(list, metric.Tag{Key: name, Value: value})
 		}
 	}
-	name, err := metric.New("ALERTS")
+	name, err := metric.New(metric.AlertsName)
 	if err != nil {
 		return false
 	}

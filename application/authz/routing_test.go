@@ -1,6 +1,7 @@
 package authz_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -9,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/authz"
 	"github.com/raftmetrics/raftmetrics/domain/alerting/routing"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
+	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/inboundmock"
 )
@@ -46,6 +48,12 @@ func TestRoutingShowsOnlyOwnAlerts(t *testing.T) {
 	same(guarded.RoutingStatus(ctx))(inbound.RoutingStatus{Config: routing.Config{Version: "1"}})
 	same(guarded.AlertGroups(unrestricted(t)))(all)
 	same(guarded.Receivers(unrestricted(t)))(config.Receivers)
+	customer := inbound.WithPermission(t.Context(), inbound.Permission{Reads: teamA(t).WithoutAlerts()})
+	_, errOfGroups := guarded.AlertGroups(customer)
+	_, errOfReceivers := guarded.Receivers(customer)
+	if !errors.Is(errOfGroups, metric.ErrAlertsHidden) || !errors.Is(errOfReceivers, metric.ErrAlertsHidden) {
+		t.Errorf("without alerts: %v and %v, want %v", errOfGroups, errOfReceivers, metric.ErrAlertsHidden)
+	}
 	for _, caller := range restricted(t) {
 		if err := guarded.PostAlerts(caller, nil); fault.KindOf(err) != fault.Forbidden {
 			t.Errorf("a restricted caller posts alerts: %v", err)

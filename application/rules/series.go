@@ -11,8 +11,8 @@ import (
 
 // User-visible metrics, as Prometheus writes them.
 const (
-	alertsName   = "ALERTS"           // 1 for each active alert, labelled with its state
-	forStateName = "ALERTS_FOR_STATE" // activeAt in Unix seconds
+	alertsName   = metric.AlertsName
+	forStateName = metric.AlertsForStateName
 )
 
 // IsBookkeeping reports whether evaluations write a metric to store or show the state of groups and alerts.

@@ -105,6 +105,9 @@ func NewListing(spec ListingSpec) (Listing, error) {
 func (l Listing) Within(p Part, name Metric) (_ Listing, err error) {
 	l.metric = name
 	if name.IsZero() {
+		if p.hidesAlerts && namesAlerts(name, l.names) {
+			return Listing{}, ErrAlertsHidden
+		}
 		if l.names, err = l.names.And(p.names); err == nil {
 			l.matchers, err = l.matchers.And(p.tags)
 		}

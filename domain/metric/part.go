@@ -33,6 +33,7 @@ type Part struct {
 	about       Matchers // both combined for reserved metrics, with names on AboutTag
 	text        string   // see String
 	fingerprint uint64   // of the matchers; 0 only in the zero Part
+	hidesAlerts bool     // see WithoutAlerts
 }
 
 // NewPart returns the series that satisfy every matcher. At most PartMatchersMax are allowed, and at least one.
@@ -124,6 +125,9 @@ var matchNothing = Matchers{list: []compiled{
 
 // Select returns matchers for the series of a metric that requested selects and that are in p.
 func (p Part) Select(name Metric, requested Matchers) (Matchers, error) {
+	if p.hidesAlerts && namesAlerts(name, requested) {
+		return Matchers{}, ErrAlertsHidden
+	}
 	which, some := p.of(name)
 	if !some {
 		which = matchNothing

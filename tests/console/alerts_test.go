@@ -30,7 +30,7 @@ route: {receiver: void, routes: [{matchers: [team=none], receiver: unused}]}
 receivers: [{name: void}, {name: unused, webhook_configs: [{url: "http://127.0.0.1:1"}]}]
 inhibit_rules: [{source_matchers: [alertname=Hot], target_matchers: [alertname=Warm], equal: [machine]}]`,
 	"TOKENS_FILE": "me admin " + node.Token +
-		"\nviewer read viewer-token-0123456789\nshop read{room=\"b\"} shop-token-0123456789abc\n",
+		"\nviewer read viewer-token-0123456789\nshop read,alerts{room=\"b\"} shop-token-0123456789abc\n",
 }
 
 const incidentRules = `

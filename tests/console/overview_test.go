@@ -118,7 +118,7 @@ func TestOverviewOfAnOutage(t *testing.T) {
 	}
 	t.Cleanup(site.Close)
 	tokens := filepath.Join(t.TempDir(), "tokens")
-	const lines = "a read{zone=\"a\"} reads-only-zone-a-4711\nagent write writes-only-token-4711\n"
+	const lines = "a read,alerts{zone=\"a\"} reads-only-zone-a-4711\nagent write writes-only-token-4711\n"
 	if err := os.WriteFile(tokens, []byte(lines), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -177,6 +177,8 @@ func TestOverviewOfAnOutage(t *testing.T) {
 	})
 	u.run("narrow tokens", func(_ *testing.T, u *user) {
 		u.useToken("reads-only-zone-a-4711")
+		u.await(`!document.querySelector('#pages [href="#/cluster"]')`)
+		u.click("Overview")
 		u.see("20 of 20 up", "needs a token that may read all series", "Hosts")
 		u.useToken("writes-only-token-4711")
 		u.see("may write, but not read", "token cannot read", "remote_write")

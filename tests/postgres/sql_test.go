@@ -55,6 +55,7 @@ func TestErrorsHaveStateAndPosition(t *testing.T) {
 
 func TestRestrictedTokenSeesNothingElse(t *testing.T) {
 	s := start(t)
+	s.post(t, "/write", "ALERTS,host=web-1 value=1")
 	all, restricted := expecting(t, s.connect(t, node.Token)), s.connect(t, restrictedToken)
 	f := func(column, from, want, wantRestricted string) {
 		t.Helper()
@@ -63,13 +64,17 @@ func TestRestrictedTokenSeesNothingElse(t *testing.T) {
 		expecting(t, restricted)(sql, wantRestricted)
 	}
 	f("host", "cpu", "db-1,web-1,web-2", "web-1,web-2")
-	f("relname", "pg_class", "cpu,db.Size", "cpu")
-	f("tablename", "pg_tables", "cpu,db.Size", "cpu")
-	f("table_name", "information_schema.tables", "cpu,db.Size", "cpu")
+	f("relname", "pg_class", "ALERTS,cpu,db.Size", "cpu")
+	f("tablename", "pg_tables", "ALERTS,cpu,db.Size", "cpu")
+	f("table_name", "information_schema.tables", "ALERTS,cpu,db.Size", "cpu")
 	f("column_name", "information_schema.columns", "group,host,secret,time,value", "host,time,value")
 	f("attname", `pg_attribute WHERE attrelid = '"db.Size"'::regclass`, "group,host,time,value", "<nil>")
 	if _, err := query(t, restricted, `FROM "db.Size"`); err == nil || !strings.Contains(err.Error(), "42P01") {
 		t.Errorf("a hidden metric: %v, want the error of an unknown one", err)
+	}
+	_, err := query(t, restricted, `FROM "ALERTS"`)
+	if err == nil || !strings.Contains(err.Error(), "42501") || !strings.Contains(err.Error(), "the scope alerts") {
+		t.Errorf("alerts without their scope: %v, want insufficient_privilege with the name of the scope", err)
 	}
 }
 
