@@ -1,8 +1,9 @@
 // The frame around the pages: which one is shown, the header, the theme and the token.
 
-import { forgetToken, isSignedIn, lacksScope, now, setToken } from "./base/api.js";
+import { forgetToken, isSignedIn, lacksAlerts, lacksScope, now, readsSomeSeries, setToken } from "./base/api.js";
 import { preferredZone, useZone } from "./base/zone.js";
 import { announce, dialog, el, field } from "./widgets/dom.js";
+import { arrange } from "./widgets/inplace.js";
 import { refresh, status, watch } from "./widgets/status.js";
 import { cluster } from "./cluster/cluster.js";
 import { queries } from "./cluster/queries.js";
@@ -22,7 +23,23 @@ const titleOf = (name) => name[0].toUpperCase() + name.slice(1);
 const links = Object.fromEntries(Object.keys(pages).map((key) => [key, el("a", { href: `#/${key}` }, titleOf(key))]));
 const main = document.getElementById("main");
 let leave = new AbortController(); // ended when another page is shown
-let shown = {}; // the page's name, and update, with which some pages show another of their addresses
+let shown = {}; // the page's name and tabs, and update, with which some pages show another of their addresses
+
+const scopesWaitMax = 1000; // milliseconds for which the first page waits for the token's scopes
+
+// usablePages returns the pages that have a tab, beginning with the one that the console opens on.
+function usablePages() {
+  if (!readsSomeSeries()) return Object.keys(pages);
+  return ["dashboards", "explore", "metrics", ...lacksAlerts() ? [] : ["alerts", "overview"]];
+}
+
+// pageFor returns the page for a name in an address. A link to a page without a tab opens, and names the scope that the
+// token lacks. The overview is not such a link, but the console's own address.
+function pageFor(wanted) {
+  const usable = usablePages();
+  const opens = wanted === "overview" ? usable.includes(wanted) : Object.hasOwn(pages, wanted);
+  return opens ? wanted : usable[0];
+}
 
 // show opens the page that the address names: #/cluster, or #/explore?metric=….
 function show() {
@@ -31,7 +48,7 @@ function show() {
     location.replace(silenceLink(wanted, query));
     return;
   }
-  const name = Object.hasOwn(pages, wanted) ? wanted : "overview";
+  const name = pageFor(wanted);
   if (shown.name === name && shown.update !== undefined) {
     shown.update(query);
     return;
@@ -39,7 +56,10 @@ function show() {
   leave.abort();
   leave = new AbortController();
   useZone(preferredZone());
-  const here = { name };
+  const here = { name, tabs: usablePages().join() };
+  arrange(document.getElementById("pages"), usablePages().map((key) => links[key]));
+  document.querySelector(".brand").href = `#/${usablePages()[0]}`;
+  document.body.classList.toggle("restricted", readsSomeSeries());
   shown = here;
   document.title = `${titleOf(name)} · RaftMetrics`;
   announce(titleOf(name));
@@ -50,10 +70,19 @@ function show() {
   });
 }
 
-// reopen reloads the page, for instance with another token.
+// reopen reloads the page.
 function reopen() {
   shown = {};
   show();
+}
+
+// openWithToken shows the page once the token's scopes are known, so that a customer never sees the operator's tabs.
+function openWithToken() {
+  leave.abort();
+  shown = {};
+  main.replaceChildren();
+  Promise.race([refresh(), new Promise((resolve) => { setTimeout(resolve, scopesWaitMax); })])
+    .then(() => shown.name === undefined && show());
 }
 
 let clockOffset = 0;
@@ -66,7 +95,8 @@ function onStatus() {
   document.body.classList.toggle("no-silences", lacksScope("silence"));
   const before = clockOffset;
   clockOffset = now() - Date.now();
-  if (Math.abs(clockOffset - before) > 1000) reopen(); // the page showed the time ranges of a wrong clock
+  const hadWrongClock = Math.abs(clockOffset - before) > 1000; // and so the page has wrong time ranges
+  if (shown.name !== undefined && (hadWrongClock || shown.tabs !== usablePages().join())) reopen();
 }
 
 let declined = false; // the dialog was closed without a token, so that only the key opens it again
@@ -83,18 +113,16 @@ function promptForToken({ rejected }) {
   const signOut = () => {
     forgetToken();
     close();
-    refresh();
-    reopen();
+    openWithToken();
   };
   declined = true;
   const onSubmit = () => {
     declined = false;
     setToken(input.value.trim(), { stay: stay.checked });
-    refresh();
-    reopen();
+    openWithToken();
   };
   const { close } = dialog({ title: "Which token?", action: "Use it", onSubmit },
-    el("p", {}, "Enter this node's AUTH_TOKEN, or a token of its TOKENS_FILE."),
+    el("p", {}, "Enter the token that you were given, or this node's AUTH_TOKEN."),
     rejected && el("p", { class: "problem", role: "alert" }, "That token was rejected. It may be mistyped or expired."),
     field("Token", input),
     el("label", { class: "choice" }, stay, "Stay signed in on this browser"),
@@ -121,7 +149,6 @@ function otherTheme() {
   document.dispatchEvent(new Event("theme-changed")); // canvases do not follow the style sheet
 }
 
-document.getElementById("pages").append(...Object.values(links));
 const saved = localStorage.getItem("raftmetrics-theme");
 if (saved !== null) document.documentElement.dataset.theme = saved;
 document.getElementById("theme").addEventListener("click", otherTheme);
@@ -131,6 +158,5 @@ document.addEventListener("status-changed", refresh);
 document.querySelector(".skip").addEventListener("click", skipToContent);
 addEventListener("hashchange", show);
 preparePrinting();
-show();
 watch(new AbortController().signal, onStatus);
-refresh();
+openWithToken();

@@ -1,5 +1,6 @@
 // The counts on the tabs, and the header's badge that sums them up.
 
+import { lacksAlerts, readsSomeSeries } from "./base/api.js";
 import { isForbidden, isTrial, stateOf, status } from "./widgets/status.js";
 
 const unknown = { kind: "poor", count: "?" };
@@ -53,6 +54,8 @@ export function showStatus(badge, tabs) {
   });
   if (isTrial()) found.unshift({ kind: "poor", text: "trial mode" });
   const [kind, text] = verdict(found.filter(Boolean));
+  // A token with a selector is shown only findings about its own alerts and targets. An outage has its notice.
+  badge.hidden = lacksAlerts() || (readsSomeSeries() && kind === "good");
   badge.className = `state ${kind}`;
   if (badge.textContent !== text) badge.textContent = text; // screen readers announce each change
   const reasons = Object.values(status).map(({ value, failure }) => failure?.message ?? value?.gap);

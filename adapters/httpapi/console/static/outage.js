@@ -1,7 +1,7 @@
 // @ts-check
 // The notice above every page that says which node is down, and what still works.
 
-import { request } from "./base/api.js";
+import { readsSomeSeries, request } from "./base/api.js";
 import { el, update } from "./widgets/dom.js";
 import { isDown } from "./widgets/status.js";
 import { problemList } from "./cluster/cluster.js";
@@ -20,7 +20,7 @@ let dueAt = 0;
 
 /** @param {Health} health */
 async function rememberOthers({ node_id: id, role }) {
-  if (role === "embedded" || performance.now() < dueAt) return;
+  if (role === "embedded" || readsSomeSeries() || performance.now() < dueAt) return;
   dueAt = performance.now() + membersMaxAge;
   /** @type {{ nodes: typeof others }} */
   const { nodes } = await request("/cluster", { deadline: 10 }).catch(() => ({ nodes: others }));
@@ -35,7 +35,8 @@ async function rememberOthers({ node_id: id, role }) {
 export function showOutage(root, { value, failure }) {
   if (value !== undefined) rememberOthers(value);
   root.classList.toggle("down", isDown());
-  if (failure !== undefined) update(root, isDown() && failureNotice(failure));
+  if (readsSomeSeries()) update(root, isDown() && notice("Your data is unavailable right now. This page keeps trying."));
+  else if (failure !== undefined) update(root, isDown() && failureNotice(failure));
   else if (value?.status === "starting") update(root, notice(`This node is starting: ${value.message}`));
   else update(root, problemList(value?.problems?.filter(({ code }) => code === "nodes_silent")));
 }

@@ -18,8 +18,9 @@ const rowsPerClick = 100;
 export class AlertCard {
   #rowsMax = rowsAtFirst;
 
-  constructor(feed, signal, { open }) {
+  constructor(feed, signal, { open, failing }) {
     this.feed = feed;
+    this.failing = failing;
     this.chart = new AlertChart(signal);
     this.told = new CardNotifications(signal);
     this.head = el("summary");
@@ -44,11 +45,10 @@ export class AlertCard {
     const { name, rule } = alerts[0];
     patch(this.silence, alerts.length === 1 ? "Silence" : "Silence all");
     this.silence.ariaLabel = `${this.silence.textContent}: ${name}`;
-    patch(this.head, head(alerts, this.feed));
+    patch(this.head, head(alerts, this.feed, this.failing));
     if (!this.details.open) return this.root;
     this.#showRows();
-    const { router, webhook } = this.feed.delivery ?? {};
-    this.told.show(!this.feed.restricted && (router || webhook) ? alerts : []);
+    this.told.show(this.feed.hasNotifications ? alerts : []);
     patch(this.about, aboutRule(rule, this.feed));
     this.chart.root.hidden = rule === undefined;
     if (rule !== undefined) this.chart.show(rule.query, alerts);
@@ -97,12 +97,13 @@ function identifyingLabels(alerts) {
   return Object.fromEntries(Object.entries(common).filter(([name]) => name === "alertname" || isConstant(name)));
 }
 
-function head(alerts, feed) {
+function head(alerts, feed, failing) {
   const firing = alerts.filter((alert) => alert.state === "firing");
   const pending = alerts.length - firing.length;
   const counted = (n, word) => n > 0 && (alerts.length === 1 ? word : `${n.toLocaleString("en")} ${word}`);
   const first = alerts.reduce((least, alert) => Math.min(least, Date.parse(alert.activeAt)), Infinity);
   const states = [counted(firing.length, "firing"), counted(pending, "pending")].filter(Boolean).join(", ");
+  const failed = failing.receiversOf(firing);
   const severities = [...new Set(alerts.map((alert) => alert.severity))].slice(0, 3);
   return [
     ...severities.map(severityBadge),
@@ -111,6 +112,8 @@ function head(alerts, feed) {
     ...suppressionCounts(alerts).map(([word, n]) =>
       el("span", { class: "suppressed", "data-key": word }, counted(n, word))),
     destinations(firing, feed),
+    failed.length > 0 &&
+      el("span", { class: "state bad", "data-key": "failing" }, `delivery to ${failed.join(", ")} failed`),
     alerts.length === 1 && el("span", { class: "gist" }, alerts[0].annotations.summary),
   ];
 }

@@ -65,8 +65,8 @@ export class AlertFeed {
     this.#applied = poll;
     this.silencesFailure = silences.reason ?? null;
     if (silences.value) this.silences = new Map(silences.value.map((silence) => [silence.id, silence]));
-    this.#healthProblems = (report.value?.problems ?? []).filter(({ code }) => alertingProblems.test(code))
-      .map(({ message }) => message).filter(Boolean);
+    const alerting = (report.value?.problems ?? []).filter(({ code }) => alertingProblems.test(code));
+    this.#healthProblems = [...new Set(alerting.map(({ message }) => message).filter(Boolean))];
     this.#trial = (report.value?.problems ?? []).filter(({ code }) => code === "trial_mode")
       .map(({ message }) => message).filter(Boolean);
     if (loaded.reason) {
@@ -103,6 +103,11 @@ export class AlertFeed {
   // problems are the reasons why alerts may be missing from the list, or may not be delivered.
   get problems() {
     return [...this.#alertProblems, ...this.#healthProblems];
+  }
+
+  // hasNotifications is true if the cluster records its notifications, and the token may read them.
+  get hasNotifications() {
+    return !this.restricted && Boolean(this.delivery?.router || this.delivery?.webhook);
   }
 
   // notifiesNobody is true if a firing alert is known to reach nobody.

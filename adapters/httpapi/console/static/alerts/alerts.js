@@ -1,6 +1,6 @@
 // The Alerts page, and its view of the active alerts, with a card for each rule.
 
-import { nodeURL, quote, url } from "../base/api.js";
+import { nodeURL, quote, readsSomeSeries, url } from "../base/api.js";
 import { tags } from "../base/format.js";
 import { el, options, snippet } from "../widgets/dom.js";
 import { arrange, patch } from "../widgets/inplace.js";
@@ -12,6 +12,7 @@ import { alertHistory } from "./alerthistory.js";
 import { hostAlertsButton, watchedHostsNotice, watchesNoHost } from "./alerthosts.js";
 import { countOf, isSuppressed, naturalOrder, severityRank, tally } from "./alertlist.js";
 import { anchored, compile, parseFilter } from "./matchers.js";
+import { FailingDeliveries } from "./notifications.js";
 import { rules } from "./rules.js";
 import { silences } from "./silences.js";
 
@@ -37,7 +38,8 @@ export function alerts(main, query, signal, onAddress) {
   const show = (text) => {
     const parameters = new URLSearchParams(text);
     const [current, , open] = views.find(([key]) => key === parameters.get("view")) ?? views[0];
-    patch(tabs, views.map(([key, label]) =>
+    const usable = views.filter(([key]) => !readsSomeSeries() || ["", "history"].includes(key));
+    patch(tabs, usable.map(([key, label]) =>
       el("a", { href: url("#/alerts", [["view", key]]), "aria-current": key === current && "page" }, label)));
     leave.abort();
     leave = new AbortController();
@@ -70,6 +72,7 @@ function activeAlerts(root, parameters, signal) {
   root.append(el("div", { class: "row apart" }, controls, note), problems, list, end);
 
   const cards = new Map(); // by rule. A card outlives a filter that hides it, and so stays open or closed.
+  const failing = new FailingDeliveries(signal, () => show());
   let cardsMax = cardsAtFirst;
   const showMore = () => {
     cardsMax += cardsAtFirst;
@@ -82,6 +85,7 @@ function activeAlerts(root, parameters, signal) {
       el("p", {}, `Only alerts for the receiver ${receiver} are shown. `, el("a", { href: "#/alerts" }, "Show all")));
     patch(note, summary(feed));
     if (feed.alerts === null) return;
+    if (feed.hasNotifications) failing.load(feed.alerts);
     controls.hidden = feed.alerts.length === 0 && find.value + state.value === "";
     const { found, failure } = select(feed.alerts, find.value, state.value, receiver);
     const groups = [...Map.groupBy(found, cardKey)].sort(([, a], [, b]) => worstFirst(a, b));
@@ -93,7 +97,7 @@ function activeAlerts(root, parameters, signal) {
     }
     arrange(list, groups.slice(0, cardsMax).map(([key, group], i) => {
       const open = i === 0 || groups.length <= allOpenMax;
-      if (!cards.has(key)) cards.set(key, new AlertCard(feed, signal, { open }));
+      if (!cards.has(key)) cards.set(key, new AlertCard(feed, signal, { open, failing }));
       return cards.get(key).show(group);
     }));
     const more = groups.length - cardsMax;

@@ -24,11 +24,13 @@ import { compile, writeMatchers } from "./matchers.js";
  * @property {number} [unlisted_alerts]
  * @typedef {{ startsAt: string, endsAt: string, createdBy: string, token?: string, comment: string,
  *   matchers: object[] }} Silence
+ * @typedef {{ state: string, activeAt: string, routedLabels: Labels }} ActiveAlert
  * @typedef {{ time: number, kind: string, word: string, who: string, what: string, detail: string }} Entry
  */
 
 const listedMax = { card: 4, history: 500, alerts: 3 };
 const reloadAfter = 10_000; // milliseconds
+const webhookName = "ALERT_WEBHOOK_URL";
 const kinds = { delivered: "good", failed: "bad", withheld: "poor" };
 
 /**
@@ -41,6 +43,12 @@ const fetchNotifications = (parameters, signal) =>
 
 /** @param {Silence} silence */
 export const authorOf = ({ createdBy, token }) => (createdBy || "somebody") + (token ? ` (token ${token})` : "");
+
+/**
+ * isCancelled reports whether a planned silence was ended before it began, and so has silenced nothing.
+ * @param {Silence} silence
+ */
+export const isCancelled = ({ startsAt, endsAt }) => Date.parse(startsAt) >= Date.parse(endsAt);
 
 /** @param {SentAlert} alert */
 const alertText = ({ status, labels: { alertname, ...labels } }) => `${status} ${alertname} ${tags(labels)}`.trim();
@@ -57,7 +65,7 @@ function entryOf(notification) {
   const repeated = attempts > 1 ? ` (${count(attempts)} attempts since ${first})` : "";
   return {
     time: Date.parse(time), kind: kinds[result], word: result, detail: cause + repeated,
-    who: receiver === "ALERT_WEBHOOK_URL" ? "to the webhook" : `to ${receiver} by ${integration}`,
+    who: receiver === webhookName ? "to the webhook" : `to ${receiver} by ${integration}`,
     what: [...named, ...more > 0 ? [`${count(more)} more`] : []].join("; "),
   };
 }
@@ -101,7 +109,8 @@ export async function notificationHistory({ from, to }, alert, signal) {
     const failure = /** @type {Error & { status?: number }} */ (cause);
     return failure.status === 403 ? null : section(el("p", { class: "problem" }, reasonOf(failure)));
   }
-  silences = silences.filter(({ startsAt, endsAt }) => Date.parse(startsAt) <= to && Date.parse(endsAt) >= from);
+  silences = silences.filter((silence) =>
+    !isCancelled(silence) && Date.parse(silence.startsAt) <= to && Date.parse(silence.endsAt) >= from);
   if (alert !== undefined) {
     // Relabelling may have added labels, or dropped some.
     const isOwn = (/** @type {SentAlert} */ { labels }) => labels.alertname === alert.name &&
@@ -144,6 +153,60 @@ function mayMatch({ matchers }, labels) {
 /** @param {Labels} labels */
 const keyOf = (labels) => JSON.stringify(Object.entries(labels).sort());
 
+/** FailingDeliveries knows, from one request for all cards, whose last notification of each alert has failed. */
+export class FailingDeliveries {
+  /** @type {Map<string, Map<string, Notification>>} the newest, by the labels of an alert and by integration */
+  #newest = new Map();
+  #dueAt = 0;
+  #signal;
+  #onChange;
+
+  /**
+   * @param {AbortSignal} signal
+   * @param {() => void} onChange
+   */
+  constructor(signal, onChange) {
+    this.#signal = signal;
+    this.#onChange = onChange;
+  }
+
+  /**
+   * load keeps the previous outcomes after a failure, which an open card reports.
+   * @param {ActiveAlert[]} alerts
+   */
+  async load(alerts) {
+    const firing = alerts.filter(({ state }) => state === "firing");
+    if (firing.length === 0 || now() < this.#dueAt) return;
+    this.#dueAt = Infinity;
+    const from = firing.reduce((first, { activeAt }) => Math.min(first, Date.parse(activeAt)), Infinity);
+    const response = await fetchNotifications({ from: iso(from), limit: listedMax.history }, this.#signal)
+      .catch(() => undefined);
+    this.#dueAt = now() + reloadAfter;
+    if (response === undefined) return;
+    this.#newest = new Map();
+    for (const notification of response.notifications.reverse()) { // now the oldest is first
+      for (const { labels } of notification.alerts) {
+        const key = keyOf(labels);
+        const integration = JSON.stringify([notification.receiver, notification.integration]);
+        this.#newest.set(key, (this.#newest.get(key) ?? new Map()).set(integration, notification));
+      }
+    }
+    this.#onChange();
+  }
+
+  /**
+   * receiversOf returns the sorted names of the receivers that fail for any of the alerts.
+   * @param {ActiveAlert[]} alerts
+   */
+  receiversOf(alerts) {
+    const failed = alerts.flatMap(({ routedLabels, activeAt }) =>
+      [...this.#newest.get(keyOf(routedLabels))?.values() ?? []]
+        .filter(({ result, time }) => result === "failed" && Date.parse(time) >= Date.parse(activeAt)));
+    const names = failed.map(({ receiver }) => (receiver === webhookName ? "the webhook" : receiver));
+    return [...new Set(names)].sort();
+  }
+}
+
 /** CardNotifications shows the newest notifications about the firing alerts of a card. */
 export class CardNotifications {
   root = el("div", { class: "told" });
@@ -155,7 +218,7 @@ export class CardNotifications {
     this.#signal = signal;
   }
 
-  /** @param {{ state: string, activeAt: string, routedLabels: Labels }[]} alerts */
+  /** @param {ActiveAlert[]} alerts */
   async show(alerts) {
     const firing = alerts.filter(({ state }) => state === "firing");
     this.root.hidden = firing.length === 0;

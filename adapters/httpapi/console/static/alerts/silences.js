@@ -9,7 +9,7 @@ import { AlertFeed, matching } from "./alertfeed.js";
 import { countOf, severityBadge } from "./alertlist.js";
 import { silencesAddress } from "./alertrow.js";
 import { parseFilter, writeMatchers } from "./matchers.js";
-import { authorOf } from "./notifications.js";
+import { authorOf, isCancelled } from "./notifications.js";
 import { changeSilence, editSilence, firstClick } from "./silenceform.js";
 
 const alertsListed = 10; // of each silence
@@ -129,6 +129,7 @@ function silenceRow(silence, { feed, silenced, actions, refusal }) {
 function period({ startsAt, endsAt, status }) {
   const [start, end] = [Date.parse(startsAt), Date.parse(endsAt)];
   const distance = (time) => duration(Math.max(1000, Math.abs(time - now())));
+  if (isCancelled({ startsAt, endsAt })) return `cancelled ${distance(end)} ago, before it began`;
   const relative = {
     active: `ends in ${distance(end)}`, pending: `starts in ${distance(start)}`, expired: `ended ${distance(end)} ago`,
   };

@@ -88,6 +88,18 @@ let scopes = null; // of the token, as the last health report has named them
 // lacksScope reports whether the token is known to lack a scope.
 export const lacksScope = (scope) => scopes !== null && !scopes.split(",").some((s) => s === scope || s === "admin");
 
+let restrictedScopes = []; // those with a selector, likewise
+
+// readsSomeSeries reports whether the token is known to read only the series of a selector, as a customer's does.
+export const readsSomeSeries = () => restrictedScopes.includes("read");
+
+// lacksAlerts reports whether the token is known to read some series, but no alerts.
+export const lacksAlerts = () => readsSomeSeries() && lacksScope("alerts");
+
+// isUnusedMetric reports whether a query failed only because its metric has no series that a restricted token may read.
+// That is no mistake: a dashboard is shared with customers who have not used all that it shows.
+export const isUnusedMetric = (failure) => readsSomeSeries() && failure?.code === "metric_not_found";
+
 // send is the only function that sends the token.
 async function send(path, { method = "GET", body, signal }) {
   if (hasDotSegment(path)) {
@@ -101,12 +113,19 @@ async function send(path, { method = "GET", body, signal }) {
   if (response.type === "opaqueredirect") {
     throw new RequestError(0, "redirected", "A proxy redirected the request, perhaps to its login. Reload the page.");
   }
-  if (path === "/health") scopes = response.headers.get("X-RaftMetrics-Scopes");
+  if (path === "/health") noteScopes(response);
   if (response.status === 401) {
     document.dispatchEvent(new Event("token-wanted"));
     throw new RequestError(401, "unauthenticated", "A valid token is required. Enter one with the key button above.");
   }
   return response;
+}
+
+// noteScopes keeps the known scopes during an outage, in which a proxy responds in place of the node.
+function noteScopes({ status, headers }) {
+  if (status >= 500 && !headers.has("X-RaftMetrics-Scopes")) return;
+  scopes = headers.get("X-RaftMetrics-Scopes");
+  restrictedScopes = headers.get("X-RaftMetrics-Restricted-Scopes")?.split(",") ?? [];
 }
 
 const pathLengthMax = 4000; // proxies commonly accept 8 KiB for all headers

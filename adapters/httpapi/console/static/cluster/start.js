@@ -1,6 +1,6 @@
 // The page of an empty store: the three ways to get data in. It proceeds automatically when a sample arrives.
 
-import { nodeURL, quote, request } from "../base/api.js";
+import { lacksScope, nodeURL, quote, readsSomeSeries, request } from "../base/api.js";
 import { el, snippet, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";
 import { poll, status, watch } from "../widgets/status.js";
@@ -17,8 +17,11 @@ export function firstSample(main, signal, arrived) {
   const state = () => el("span", { class: "state poor waiting" }, "Waiting for a sample…");
   const progress = el("p", { role: "status" }, state());
   const problems = el("div");
-  const page = waysIn("This cluster has no samples yet. The page continues by itself when the first one arrives.",
-    progress, problems);
+  const introduction = `${readsSomeSeries() ? "This token" : "This cluster"} has no samples yet. ` +
+    "The page continues by itself when the first one arrives.";
+  const page = readsSomeSeries() && lacksScope("write")
+    ? el("section", { class: "start" }, el("h1", {}, "No data"), el("p", {}, introduction), progress)
+    : waysIn(introduction, progress, problems);
   main.append(page);
   // An invalid prometheus.yml may be why nothing arrives.
   watch(waiting, () => update(problems, problemList(status.health.value?.problems)));

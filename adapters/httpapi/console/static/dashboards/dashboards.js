@@ -1,6 +1,6 @@
 // The Dashboards page: the list of saved and built-in dashboards, or the one that the URL names.
 
-import { request, url } from "../base/api.js";
+import { readsSomeSeries, request, url } from "../base/api.js";
 import { counted } from "../base/format.js";
 import { announce, el, escapeControls, every } from "../widgets/dom.js";
 import { reasonOf, showsOutage } from "../widgets/failure.js";
@@ -109,6 +109,12 @@ async function list(main, signal) {
   const section = (title, { value, reason }, none) => el("section", {}, el("h2", {}, title),
     reason !== undefined ? problem(reasonOf(reason)) : value.length === 0 ? el("p", { class: "note" }, none) :
       el("ul", { class: "boards" }, value.map(card)));
+  if (readsSomeSeries()) {
+    const builtInSection = available.value?.length > 0 ? section("Built in", available) : "";
+    main.replaceChildren(el("h1", {}, "Dashboards"), saved.value?.length >= searchMin ? searchField(main) : "",
+      section("Shared with you", saved, "No dashboard is shared with this token yet."), builtInSection);
+    return;
+  }
   const needs = builtIn.map(({ name, needs }) => `${name} with ${needs}`).join(", ");
   const reload = () => open(main, new URLSearchParams(), signal);
   main.replaceChildren(

@@ -8,6 +8,7 @@ import { iso, range } from "../query/range.js";
 import { fillPromQL } from "../query/variables.js";
 import { el, update } from "../widgets/dom.js";
 import { reasonOf } from "../widgets/failure.js";
+import { isForbidden } from "../widgets/status.js";
 import { markerText } from "../chart/markers.js";
 
 /** @typedef {import("./panel.js").Panel} Panel */
@@ -110,7 +111,9 @@ export class MarkerFeed {
     } catch (failure) {
       if (signal.aborted) return;
       this.#show([]);
-      update(this.#problems,
+      // A dashboard with markers of alerts may be shared with tokens that read none.
+      update(this.#problems, isForbidden({ failure }) ?
+        el("p", { class: "soft" }, "Markers of alerts are not shown to this token.") :
         el("p", { class: "problem" }, "The markers cannot be loaded. ", reasonOf(/** @type {Error} */ (failure))));
     }
   }

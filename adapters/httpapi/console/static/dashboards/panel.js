@@ -1,5 +1,6 @@
 // A panel of a dashboard: lines, a table or a stat. Its title leads to Explore, unless a dashboard enlarges it.
 
+import { isUnusedMetric } from "../base/api.js";
 import { isPeriod } from "../base/calendartime.js";
 import { duration, moment } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
@@ -217,7 +218,8 @@ export class Panel {
 
   // explain shows failures and warnings, or that there is no data.
   explain({ results }, hasData) {
-    const failures = new Map(results.flatMap(({ failure }) => (failure ? [[failure.message, failure]] : [])));
+    const failures = new Map(results.flatMap(({ failure }) =>
+      (failure && !isUnusedMetric(failure) ? [[failure.message, failure]] : [])));
     const warnings = new Set([...this.typos.warnings, ...results.flatMap((result) => result.warnings ?? [])]);
     if (this.zone !== null && this.zone !== zoneName() && dependsOnZone(this.query)) {
       warnings.add(`The windows are those of ${zoneName()}. Explore has those of ${this.zone}.`);

@@ -1,6 +1,6 @@
 // Says why a query of Explore failed or found nothing, and what to do about it.
 
-import { now, request, url } from "../base/api.js";
+import { isUnusedMetric, now, readsSomeSeries, request, url } from "../base/api.js";
 import { duration } from "../base/format.js";
 import { metricsIn, overAllData, wholeRange } from "../query/fit.js";
 import { isAcrossSeries } from "../query/functions.js";
@@ -21,17 +21,19 @@ export async function explain(chart, { all, results }, { form, suggestions, sign
     const { failure, series } = results[i];
     const prefix = all.length > 1 && `Query ${parts[i] + 1}: `;
     const problem = (...content) => el("p", { class: "problem" }, prefix, ...content);
+    const noData = (reason) => el("p", { class: "note" }, prefix, "No data. ", reason);
     const found = chart.view !== "" ? series :
       series.filter(({ points, undrawn }) => undrawn > 0 || points.some(([, value]) => value !== null));
     const isSuspect = found.length === 0 || (query.mode === "form" && query.by !== "" && found.length === 1) ||
       (isAcrossSeries(query) && query.filters.length > 0); // with a mistyped tag, != selects all series
     if (failure !== undefined && isOutage(failure)) return problem("Not loaded. ", reasonOf(failure));
+    if (query.mode === "sql" && isUnusedMetric(failure)) return noData(`(${failure.message})`);
     const offer = failure !== undefined && offerQuotient(chart, parts[i], query, failure);
     if (offer) return problem(...offer);
     if (query.mode === "sql") return failure !== undefined && problem(failure.message); // a table may be no metric
     if (failure === undefined ? isSuspect : failure.status === 404) {
       const reason = await missing(query, suggestions).catch(() => ""); // a guess at the cause may fail
-      if (reason !== "") return problem(reason);
+      if (reason !== "") return readsSomeSeries() && found.length === 0 ? noData(reason) : problem(reason);
     }
     if (failure !== undefined) {
       return problem(...failed(chart, query, failure, form.querySelector(`[data-part="${parts[i]}"] .editor`)));

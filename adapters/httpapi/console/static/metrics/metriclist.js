@@ -1,6 +1,6 @@
 // The list of metrics, next to the metrics and labels with the highest cardinality.
 
-import { request, url } from "../base/api.js";
+import { readsSomeSeries, request, url } from "../base/api.js";
 import { count, counted } from "../base/format.js";
 import { bestFirst } from "../base/search.js";
 import { fetchMetadata } from "../query/metadata.js";
@@ -33,7 +33,8 @@ export async function metricList(main, parameters, signal) {
   try {
     [list, top, describe] = await Promise.all([
       request(url("/series", [["list", "metrics"], ["limit", listedMax], ...having]), { signal }),
-      optional("The numbers of series", request(`/series/top?limit=${listedMax}`, { signal })),
+      readsSomeSeries() ? null :
+        optional("The numbers of series", request(`/series/top?limit=${listedMax}`, { signal })),
       optional("Types and help texts", fetchMetadata(signal))]);
   } catch (failure) {
     note.textContent = "";
@@ -43,8 +44,8 @@ export async function metricList(main, parameters, signal) {
   if (signal.aborted) return;
   if (list.metrics.length === 0 && label === null) {
     note.textContent = "";
-    main.append(el("p", {}, "There is none yet. ", el("a", { href: "#/explore" }, "Explore"),
-      " shows how to write a first sample."));
+    main.append(el("p", {}, "There is none yet. ", !readsSomeSeries() &&
+      [el("a", { href: "#/explore" }, "Explore"), " shows how to write a first sample."]));
     return;
   }
   const series = new Map(top?.metrics.map((row) => [row.metric_name, row.series]));

@@ -1,6 +1,6 @@
 // The state of health, alerts and targets. One poll serves the header and the pages.
 
-import { health, request, url } from "../base/api.js";
+import { health, lacksAlerts, readsSomeSeries, request, url } from "../base/api.js";
 import { every } from "./dom.js";
 
 const interval = 5; // seconds
@@ -20,17 +20,20 @@ export function watch(signal, listener) {
   listener();
 }
 
-// refresh requests all parts now, and from then on periodically.
+// refresh requests all parts now, and from then on periodically. Its promise resolves once the health is known.
 export function refresh() {
   polling.abort();
   polling = new AbortController();
   const { signal } = polling;
-  for (const [name, load] of Object.entries({ health, alerts, targets })) {
-    poll(interval, signal, () => load({ signal, deadline }), (part) => {
-      status[name] = part;
-      changes.dispatchEvent(new Event("change"));
-    });
-  }
+  return new Promise((resolve) => {
+    for (const [name, load] of Object.entries({ health, alerts, targets })) {
+      poll(interval, signal, () => load({ signal, deadline }), (part) => {
+        status[name] = part;
+        changes.dispatchEvent(new Event("change"));
+        if (name === "health") resolve(undefined);
+      });
+    }
+  });
 }
 
 // poll passes the outcome of load to show, as { value } or { failure }, every so many seconds until signal ends.
@@ -58,7 +61,8 @@ export function isDown() {
   const { value, failure } = status.health;
   if (failure !== undefined) return isOutage(failure);
   const codes = value?.problems?.map(({ code }) => code) ?? [];
-  return value?.status === "starting" || (codes.includes("shards_unavailable") && codes.includes("nodes_silent"));
+  const hasLostNodes = codes.includes("nodes_silent") || readsSomeSeries(); // such a token is not told the cause
+  return value?.status === "starting" || (codes.includes("shards_unavailable") && hasLostNodes);
 }
 
 let suspectedAt = -Infinity;
@@ -92,7 +96,7 @@ async function alerts(options) {
 
 async function targets(options) {
   const { jobs: rows, missing_nodes: missing } = await request("/summary/targets", options).catch((failure) => {
-    if (!isForbidden({ failure })) throw failure;
+    if (!isForbidden({ failure }) || lacksAlerts()) throw failure;
     return ownTargets(options);
   });
   const gap = missing.length > 0 ? `Targets may be missing: ${missing.join(", ")} did not respond.` : "";
