@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +57,13 @@ var namingAlerts = []alertRead{
 	{"/api/v1/read", promRead("ALERTS")},
 }
 
+// aboutAlerts are rejected too, although their responses have no alert here.
+var aboutAlerts = []alertRead{
+	{path: "/api/v2/receivers"},
+	{path: "/api/v1/metadata?metric=ALERTS"},
+	{path: "/api/v1/query_exemplars?query=ALERTS"},
+}
+
 // includingAlerts succeed without the scope, and omit the alerts.
 var includingAlerts = []alertRead{
 	{path: "/series"},
@@ -74,9 +83,7 @@ var includingAlerts = []alertRead{
 	{path: "/federate?match[]=%7Bteam!=%22%22%7D"},
 }
 
-func showsAlerts(body string) bool {
-	return strings.Contains(body, "Suspected") || strings.Contains(body, "ALERTS") || strings.Contains(body, "alertname")
-}
+var showsAlerts = regexp.MustCompile(`Suspected|ALERTS|alertname`).MatchString
 
 // TestAlertsNeedTheirScope compares two tokens with one selector, of which only the team's has the scope alerts.
 func TestAlertsNeedTheirScope(t *testing.T) {
@@ -115,7 +122,7 @@ billing write{team="alpha"},read token-of-billing
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range append(namingAlerts, includingAlerts...) {
+		for _, r := range slices.Concat(namingAlerts, includingAlerts) {
 			if status, body := read(team, r); status != ok || !showsAlerts(body) || bravoData.MatchString(body) {
 				t.Errorf("%q with the scope: %d %s, want the team's own alert", r, status, body)
 			}
@@ -123,8 +130,7 @@ billing write{team="alpha"},read token-of-billing
 				t.Errorf("%q without a selector for read: %d %s, want the alerts", r, status, body)
 			}
 		}
-		for _, r := range append(namingAlerts, alertRead{path: "/api/v2/receivers"},
-			alertRead{path: "/api/v1/metadata?metric=ALERTS"}, alertRead{path: "/api/v1/query_exemplars?query=ALERTS"}) {
+		for _, r := range slices.Concat(namingAlerts, aboutAlerts) {
 			if status, body := read(customer, r); status != rejected || !strings.Contains(body, "the scope alerts") {
 				t.Errorf("%q without the scope: %d %s, want 403 with its name", r, status, body)
 			}

@@ -49,7 +49,8 @@ func TestFailedDeliveryAndCancelledSilence(t *testing.T) {
 	u.callAPI(http.MethodPut, "/rules/r", `{groups: [{name: a, interval: 1s, rules: [
 		{alert: A, expr: vector(1)}, {alert: B, expr: vector(1)}, {alert: C, expr: vector(1)}]}]}`)
 	u.callAPI(http.MethodPost, "/api/v2/silences", fmt.Sprintf(
-		`{"matchers":[{"name":"alertname","value":"A"}],"startsAt":%q,"endsAt":%q,"createdBy":"ops","comment":"planned"}`,
+		`{"matchers":[{"name":"alertname","value":"A"}],"startsAt":%q,"endsAt":%q,`+
+			`"createdBy":"ops","comment":"planned"}`,
 		time.Now().Add(time.Hour).Format(time.RFC3339), time.Now().Add(2*time.Hour).Format(time.RFC3339)))
 	u.awaitResponse("/alerts/notifications", "failed")
 	u.visit("#/alerts")

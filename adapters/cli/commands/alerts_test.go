@@ -47,7 +47,8 @@ func TestSuppressedAndPostedAlerts(t *testing.T) {
 		ofRules: `{"status":"success","data":{"alerts":[` +
 			`{"labels":{"alertname":"High"},"annotations":{},"state":"firing","activeAt":"2026-01-02T04:00:00Z","value":"2"}]}}`,
 		routed: `[{"alerts":[` +
-			`{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},"status":{"inhibitedBy":["1"]}},` +
+			`{"labels":{"alertname":"High","site":"a"},"ruleLabels":{"alertname":"High"},` +
+			`"status":{"inhibitedBy":["1"]}},` +
 			`{"labels":{"alertname":"Backup"},"startsAt":"2026-01-02T05:00:00Z","status":{"silencedBy":["id"]}}]}]`,
 		"GET /alerts/notifications": `{"notifications":[` +
 			`{"time":"2026-01-02T04:03:00Z","receiver":"pager","result":"failed",` + high + `},` +

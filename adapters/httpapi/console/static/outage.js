@@ -11,6 +11,7 @@ import { problemList } from "./cluster/cluster.js";
  * @typedef {{ code: string, message: string }} Failure
  */
 
+const unavailableText = "Your data is unavailable right now. This page keeps trying."; // for a token with a selector
 const membersMaxAge = 300_000; // milliseconds
 
 /** @type {{ id: string, address: string }[]} the other nodes, which cannot be listed once this one is down */
@@ -35,7 +36,7 @@ async function rememberOthers({ node_id: id, role }) {
 export function showOutage(root, { value, failure }) {
   if (value !== undefined) rememberOthers(value);
   root.classList.toggle("down", isDown());
-  if (readsSomeSeries()) update(root, isDown() && notice("Your data is unavailable right now. This page keeps trying."));
+  if (readsSomeSeries()) update(root, isDown() && notice(unavailableText));
   else if (failure !== undefined) update(root, isDown() && failureNotice(failure));
   else if (value?.status === "starting") update(root, notice(`This node is starting: ${value.message}`));
   else update(root, problemList(value?.problems?.filter(({ code }) => code === "nodes_silent")));
