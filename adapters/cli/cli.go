@@ -120,9 +120,8 @@ func (p Program) root() *cobra.Command {
 		hidden[i].Hidden = true // so that the list of commands fits on the screen
 	}
 	root := p.serveCommand("raftmetrics", "a replicated metrics store", hidden)
-	root.Long = "raftmetrics: a replicated metrics store. Without a command it starts the server, " +
-		"as serve does.\n" +
-		"raftmetrics serve --help lists the server's limits and options, which this form accepts too."
+	root.Long = "raftmetrics: a replicated metrics store. Without a command it starts the server, as serve does.\n" +
+		"raftmetrics serve --help lists the server's limits and options. The options also work without serve."
 	root.Args = rootArgs
 	root.Version = p.Version
 	root.SetVersionTemplate("{{.Version}}\n")

@@ -19,11 +19,12 @@ func (f *ConnectionFlags) AddTo(cmd *cobra.Command) {
 	flags.StringVar(&f.Server, "server", "",
 		"`URL` of the server; default: RAFTMETRICS_SERVER, or the local server at PORT")
 	flags.StringVar(&f.Token, "token", "",
-		"bearer `token`; default: AUTH_TOKEN, or for the local server one from its token files")
+		"bearer `token`; default: AUTH_TOKEN, or for the local server a token from AUTH_TOKEN_FILE or TOKENS_FILE")
 	flags.StringVar(&f.CA, "ca", "",
 		"PEM `file` with the CA certificates to trust; default: those of the system or SSL_CERT_FILE")
 	flags.StringVar(&f.ClientCert, "client-cert", "", "PEM `file` with the client certificate to present")
-	flags.StringVar(&f.ClientKey, "client-key", "", "PEM `file` with its key; default: the certificate's file")
+	flags.StringVar(&f.ClientKey, "client-key", "",
+		"PEM `file` with the key of the client certificate; default: the certificate's file")
 }
 
 // applyConventions gives cmd and its subcommands the help header and the argument check that all commands share.

@@ -99,7 +99,7 @@ func (s *Server) matchPath(path string) (pattern string, found routes.Route, var
 func operationOf(rt routes.Route, x *response.Exchange, method string) (routes.Operation, error) {
 	if rt.Methods == nil {
 		return routes.Operation{}, fault.New(fault.NotFound, "route_not_found",
-			"this path does not exist; GET /openapi.yaml lists those that do, and a / in a name is sent as %2F")
+			"this path does not exist; GET /openapi.yaml lists all paths; if a name contains a /, send it as %2F")
 	}
 	if o, ok := rt.Methods.Find(method); ok {
 		return o, nil

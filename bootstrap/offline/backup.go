@@ -33,7 +33,7 @@ func backupCommand(p Program) *cobra.Command {
 	incremental := create.Flags().Bool("incremental", false,
 		"FILE is a directory or s3://bucket/prefix, which gets only the files that it lacks")
 	keep := create.Flags().Int("keep", 0,
-		"with --incremental: how many of this command's backups of the cluster stay there; default: all")
+		"with --incremental: keep this many of the cluster's manual backups in FILE; default: all")
 	create.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case cmd.Flags().Changed("keep") && !*incremental:

@@ -15,7 +15,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const archiveLostHelp = "with missing shards: keep the others' archived days, because the archive's store is lost too"
+const archiveLostHelp = "with --allow-missing-shards, if the archive is lost too: keep the remaining shards' copies " +
+	"of archived days"
 
 type recoverOptions struct {
 	from                       []string
@@ -42,7 +43,8 @@ func recoverCommand(p Program) *cobra.Command {
 	flags.StringVar(&o.to, "to", "", "data `directory` to create; must be empty")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show what would be done, and change nothing")
 	flags.BoolVar(&o.allowMissingShards, "allow-missing-shards", false,
-		"continue if some shards have no whole replica in any directory; they keep their intact blocks, if any")
+		"continue even if no directory has an undamaged replica of some shard; the readable samples of that shard "+
+			"are kept")
 	flags.BoolVar(&o.archiveLost, "archive-lost", false, archiveLostHelp)
 	o.server = cli.AddOptions(cmd, p.Options(nodeOptions...))
 	return cmd

@@ -21,8 +21,8 @@ var ErrDeltaNotHeld = fault.New(fault.Unprocessable, "delta_series",
 		"series are increments; use sum or rate, or select only the other series")
 
 // holdReadings names the two meanings of silence. The API, SQL and the command line spell hold in different ways.
-const holdReadings = "a limit above the sample interval, such as 15m, if a silent series is gone, like a machine " +
-	"that is switched off; or forever if it is unchanged, like seats that are recorded when they change"
+const holdReadings = "how long a value lasts after its sample: a duration above the sample interval, such as 15m, if " +
+	"silence means that a machine is off, or forever if silence means that the value is unchanged"
 
 // ErrNoHold rejects time-weighted aggregations without a Hold.Limit.
 var ErrNoHold = fault.Field("hold", "is missing", holdReadings)

@@ -64,7 +64,8 @@ func (w Window) WithOffset(o WindowOffset) (Window, error) {
 	isMonthly := w.calendar != nil && w.calendar.months > 0
 	switch {
 	case w.width == 0:
-		return Window{}, fault.Field(fieldOffset, "is given without window", "also window=")
+		return Window{}, fault.Field(fieldOffset, "is given without window",
+			"a window too, such as window=1h (--window 1h on the command line)")
 	case exceeds(o.Months, monthsMax) || exceeds(o.Micros, WindowWidthMax):
 		return Window{}, fault.Field(fieldOffset, "is too long", offsetForm)
 	case !isMonthly && o.Months != 0:

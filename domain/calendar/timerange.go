@@ -29,7 +29,7 @@ func NewTimeRange(from, to *metric.Timestamp) (TimeRange, error) {
 // TimeRangeOf builds a range from an interval, which must not be empty.
 func TimeRangeOf(times metric.Interval) (TimeRange, error) {
 	if times.IsEmpty() {
-		return TimeRange{}, fault.Field("from", "is after to", "from at or before to")
+		return TimeRange{}, fault.Field("from", "is after to", "a start time that is not later than the end time")
 	}
 	return TimeRange{times: times, given: true}, nil
 }

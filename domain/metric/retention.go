@@ -70,8 +70,8 @@ func (t Trimmed) DropBefore() Timestamp {
 	return t.Before
 }
 
-const retentionForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, " +
-	"or 0 to keep everything; optionally followed by per-metric rules, such as 30d,debug_*=7d"
+const retentionForm = "a whole number of hours, days, weeks or years, such as 12h or 30d, or 0 to keep everything; " +
+	"optionally followed by per-metric rules, such as 30d,debug_*=7d"
 
 // ParseRetentionPolicy parses a policy such as "30d,debug_*=7d"; the empty string keeps everything. field names it in
 // errors.

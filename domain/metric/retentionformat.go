@@ -9,7 +9,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 )
 
-const keepForm = "a whole number of hours, days, weeks or years at least 1h, such as 30d, or 0 to keep everything"
+const keepForm = "a whole number of hours, days, weeks or years, such as 12h or 30d, or 0 to keep everything"
 
 // ParseRetention parses a retention period such as "30d"; "0" means forever. field names it in errors.
 func ParseRetention(field, text string) (time.Duration, error) {

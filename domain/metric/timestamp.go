@@ -17,7 +17,8 @@ const (
 	TimestampMax Timestamp = 253402300799_999999
 )
 
-const timestampForm = "ISO 8601 with offset and at most 9 digits of fraction, such as 2024-08-01T12:00:00Z"
+const timestampForm = "a date and time with Z or a UTC offset, such as 2024-08-01T12:00:00Z (ISO 8601, at most 9 " +
+	"decimals)"
 
 // NewTimestamp checks that micros lies between TimestampMin and TimestampMax.
 func NewTimestamp(micros int64) (Timestamp, error) {

@@ -281,7 +281,7 @@ func faultOf(resp *http.Response) error {
 	}
 	kind := kinds[resp.StatusCode]
 	if kind == fault.Unauthenticated {
-		found.Message += "; give it with --token or AUTH_TOKEN"
+		found.Message += "; on the command line, use --token or AUTH_TOKEN"
 	}
 	e := fault.New(kind, found.Code, found.Message)
 	if found.Scope != "" {

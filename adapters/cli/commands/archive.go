@@ -82,11 +82,12 @@ func (c *factory) archive() *cobra.Command {
 	var settings archiveSettings
 	set := c.tableCommand(&cobra.Command{
 		Use: "set [URL]", Short: "give the cluster an archive, or change its settings",
-		Long: "URL is a directory that all nodes share, or s3://bucket/prefix; off removes an archive for which no " +
-			"day was closed. Closed days accept no more samples, so import history first.",
+		Long: "URL is a directory that all nodes share, or s3://bucket/prefix. Closed days accept no more samples, " +
+			"so import history first.\nThe URL off removes the archive, if no day has been closed yet.",
 	}, func(ctx context.Context, s *session) error { return runArchiveSet(ctx, s, settings) })
-	set.Flags().StringVar(&settings.After, "after", "", "`age` at which a day is closed and written; at first 7d")
-	set.Flags().StringVar(&settings.KeepLocal, "keep-local", "", "`age` at which a day leaves the shards; at first 30d")
+	set.Flags().StringVar(&settings.After, "after", "", "`age` at which a day is closed and archived; initially 7d")
+	set.Flags().StringVar(&settings.KeepLocal, "keep-local", "",
+		"`age` at which an archived day is deleted from the nodes' disks; initially 30d")
 	set.Flags().BoolVar(&settings.Start, "start", false, "close days now, without waiting for history to be imported")
 	c.addYesFlag(set)
 

@@ -61,7 +61,7 @@ func (c *factory) archiveChangeCommand(cmd *cobra.Command, change func(*session)
 func (c *factory) archiveReopen() *cobra.Command {
 	return c.archiveChangeCommand(&cobra.Command{
 		Use: "reopen DAY", Short: "open a closed day, and all later ones, for imports, corrections and backfills",
-		Long: "DAY is a date in UTC, such as 2026-01-02. Days that have left the shards are loaded into them again.",
+		Long: "DAY is a date in UTC, such as 2026-01-02. The nodes load these days from the archive if necessary.",
 	}, func(s *session) archiveChange {
 		return archiveChange{
 			path: "/reopen", query: url.Values{"from": {s.args[0]}}, prompt: "Reopen the days?", waits: true,
@@ -73,8 +73,9 @@ func (c *factory) archiveReopen() *cobra.Command {
 
 func (c *factory) archiveForget() *cobra.Command {
 	return c.archiveChangeCommand(&cobra.Command{
-		Use: "forget DAYS", Short: "give up archived days, so that queries no longer need their objects",
-		Long: "DAYS is a date in UTC, or a range such as 2026-01-02..2026-01-05. Days in the shards are not affected.",
+		Use: "forget DAYS", Short: "drop days from the archive, so that queries no longer need their files",
+		Long: "DAYS is a date in UTC, or a range such as 2026-01-02..2026-01-05. Days that the nodes still store " +
+			"locally are not affected.",
 	}, func(s *session) archiveChange {
 		first, last, isRange := strings.Cut(s.args[0], "..")
 		if !isRange {
@@ -89,7 +90,7 @@ func (c *factory) archiveForget() *cobra.Command {
 
 func (c *factory) archiveDetach() *cobra.Command {
 	return c.archiveChangeCommand(&cobra.Command{
-		Use: "detach", Short: "leave the archive, and give up the days that only it has",
+		Use: "detach", Short: "disconnect the archive; the cluster loses the days that are only in the archive",
 	}, func(*session) archiveChange {
 		return archiveChange{
 			path: "/detach", prompt: "Detach the archive?",
@@ -100,9 +101,10 @@ func (c *factory) archiveDetach() *cobra.Command {
 
 func (c *factory) archiveAdopt() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "adopt", Short: "make this cluster the writer of its archive, and fence the former writer",
+		Use: "adopt", Short: "make this cluster the only one that may write to the archive",
 	}
-	cmd.Flags().String("keep", "", "`side` whose version counts where a day has two: cluster or store")
+	cmd.Flags().String("keep", "",
+		"the `side` to keep if the cluster and the archive differ on a day: cluster or store")
 	cli.CompleteFlag(cmd, "keep", cli.CompleteValues(string(inbound.ClusterSide), string(inbound.StoreSide)))
 	return c.archiveChangeCommand(cmd, func(s *session) archiveChange {
 		query := url.Values{"timeout": {adoptTimeout}}

@@ -22,8 +22,9 @@ func (c *factory) compareCommand() *cobra.Command {
 	var o compareOptions
 	cmd := &cobra.Command{
 		Use: "compare URL", Short: "compare targets, series, rules and alerts with a running Prometheus",
-		Long: "It only reads. A difference counts if it persists for five rounds, since the servers scrape at\n" +
-			"different times. The exit code is 3 if there are differences other than the known, harmless ones.",
+		Long: "The command changes nothing. It reports only differences that persist for five comparisons in a row,\n" +
+			"since the servers scrape at different times.\n" +
+			"The exit code is 3 if there are differences other than the known, harmless ones.",
 	}
 	cmd.Flags().StringVar(&o.token, "prometheus-token", "",
 		"bearer `token` for Prometheus; put a user and password into the URL")

@@ -47,11 +47,11 @@ func (c *factory) dashboards() *cobra.Command {
 		Use: "ls", Aliases: []string{"list"}, Short: "list the saved dashboards",
 	}, runListDashboards)
 	export := c.clientCommand(&cobra.Command{
-		Use: "export [NAME...]", Short: "print a dashboard as JSON that import reads, but Grafana does not",
+		Use: "export [NAME...]", Short: "print a dashboard as JSON that can be imported again, but not into Grafana",
 		Long:              "With --dir, it writes a file for each of the named dashboards, or for all of them.",
 		ValidArgsFunction: names,
 	}, runExportDashboards)
-	export.Flags().String("dir", "", "the `directory` for the files, which replace those of the same names")
+	export.Flags().String("dir", "", "write the files into this `directory`, overwriting files of the same names")
 	export.Flags().Bool("readable", false, "write each panel's queries and settings as fields, to edit and review them")
 	rm := c.clientCommand(&cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "remove a dashboard", ValidArgsFunction: names,

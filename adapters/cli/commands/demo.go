@@ -33,7 +33,7 @@ func (c *factory) demo() *cobra.Command {
 		Long: "The data is two weeks of metrics from seven cloud servers (from the Numenta Anomaly Benchmark), " +
 			"shifted to end now.\n" +
 			"The metric names begin with demo_. Running the command again replaces them.\n" +
-			"With the scope admin, it also installs the dashboard Demo, unless another one has that name.",
+			"With the scope admin, it also installs the dashboard Demo, unless another dashboard has that name.",
 	}
 	cmd.Flags().BoolVar(&o.live, "live", false, "then write a sample for each server every second, until Ctrl-C")
 	cmd.Flags().BoolVar(&o.remove, "remove", false, "delete the demo data, and its dashboard unless that was edited")

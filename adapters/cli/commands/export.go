@@ -37,7 +37,8 @@ func (c *factory) export() *cobra.Command {
 	cmd.Flags().BoolVar(&o.spreadsheet, "spreadsheet", false,
 		"with -o csv: prefix tags such as =1+1 with ', because spreadsheets run them as formulas")
 	cmd.Flags().BoolVar(&o.strict, "strict", false,
-		"fail if ndjson, csv or parquet omits any data, or with =false never; default: if it omits native histograms")
+		"true: fail if ndjson, csv or parquet omits any data; false: never fail for that; default: fail if native "+
+			"histograms are omitted")
 	cmd.Flags().BoolVar(&o.ids, "ids", false,
 		"with -o csv or parquet: always add the column __id__; default: if the first samples have event IDs")
 	c.addOutputFlag(cmd, "output `format`: ndjson, csv, parquet, openmetrics or native (lossless); default: ndjson",

@@ -19,8 +19,8 @@ const backlogPoll = 2 * time.Second
 func (c *factory) flush() *cobra.Command {
 	return c.clientCommand(&cobra.Command{
 		Use: "flush", Short: "flush recent samples to the shard files on all nodes",
-		Long: "It also waits until due samples are sealed, and deleted ones are erased from the shard files. " +
-			"That has no time limit as long as the backlog falls.",
+		Long: "The command also waits until older days are moved to immutable files, and deleted samples are erased " +
+			"from the disks.\nIt keeps waiting as long as the nodes make progress.",
 	}, func(ctx context.Context, s *session) error { return runFlush(ctx, s, backlogPoll) })
 }
 

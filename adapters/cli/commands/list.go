@@ -146,9 +146,9 @@ func (c *factory) list() *cobra.Command {
 	cmd.Flags().StringVar(&o.metric, "metric", "", "only the tags or series of the metric with this `name`")
 	cmd.Flags().String("key", "", "list the values of the tag with this `key`")
 	cmd.Flags().BoolVar(&o.top, "top", false,
-		"list the metrics or the values of --key with the most series, or the tags with the most values")
+		"rank metrics, or the values of --key, by their number of series; rank tags by their number of values")
 	cmd.Flags().StringVar(&o.limit, "limit", "", "maximum `number` of results; default: 1000, or 20 with --top")
-	cmd.Flags().StringVar(&c.flags.from, "from", "", "only what has samples from this `time` on, such as -7d")
+	cmd.Flags().StringVar(&c.flags.from, "from", "", "list only what has samples from this `time` on, such as -7d")
 	c.addZoneFlag(cmd, "--from")
 	cli.CompleteFlag(cmd, "metric", c.completeMetrics())
 	cli.CompleteFlag(cmd, "key", c.completeTagKeys())

@@ -36,11 +36,11 @@ func (c *factory) nodeWait() *cobra.Command {
 	var w nodeWaiter
 	cmd := c.clientCommand(&cobra.Command{
 		Use:   "wait [NODE]",
-		Short: "wait until a node can be stopped or emptied, or has caught up; exit code 0 once it is so",
+		Short: "wait until a node is safe to stop or to empty, or has caught up",
 		Long: "A node is safe to stop when every Raft group has a quorum of other replicas that are live and have " +
-			"caught up. Groups with fewer than three replicas never have one: the command says that they will " +
-			"pause, and succeeds. A node is safe to empty only if no group would pause, and no other node with its " +
-			"shards reports a corrupt replica. Without NODE, it is the node that responds.",
+			"caught up. A group with fewer than three replicas never has such a quorum: the command warns that the " +
+			"group will pause, and succeeds. A node is safe to empty only if no group would pause, and no other node " +
+			"with its shards reports a corrupt replica. Without NODE, the command waits for the node that responds.",
 		ValidArgsFunction: c.completeNodes(),
 	}, func(ctx context.Context, s *session) error { return w.run(ctx, s) })
 	cmd.Flags().StringVar(&w.until, "until", "", "the `condition`: safe-to-stop, safe-to-empty or caught-up; required")

@@ -135,8 +135,8 @@ func (c *factory) promql() *cobra.Command {
 	var o promQLOptions
 	cmd := &cobra.Command{
 		Use: "promql EXPRESSION", Short: "run a PromQL query",
-		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, " +
-			"and draws a chart in a terminal.\nA few values are printed instead.",
+		Long: "It runs an instant query, now or at --time. With a time range it runs a range query, and draws a " +
+			"chart in a terminal.\nIf there are only a few values, it prints them as rows.",
 	}
 	cmd.Flags().StringVar(&o.time, "time", "", "evaluation `time` of an instant query; default: now")
 	cmd.Flags().StringVar(&o.step, "step", "",

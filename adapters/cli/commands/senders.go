@@ -26,12 +26,13 @@ type sendersResponse struct {
 
 func (c *factory) senders() *cobra.Command {
 	remove := c.clientCommand(&cobra.Command{
-		Use: "rm ID", Short: "give senders their original series, until they collide again",
+		Use: "rm ID", Short: "undo a separation of senders, until the senders collide again",
 		Long: "Running OpenTelemetry processes keep the labels of their counters until they restart, so no total " +
-			"changes. The counters of a database jump once, so its entry prompts for confirmation.",
+			"changes. The counters of an InfluxDB database jump once, so the command prompts for confirmation in " +
+			"that case.",
 	}, runRemoveSenders)
 	c.addYesFlag(remove)
-	cmd := &cobra.Command{Use: "senders", Short: "show the senders that were separated because they shared a series"}
+	cmd := &cobra.Command{Use: "senders", Short: "show senders that got extra labels because they shared a series"}
 	cmd.AddCommand(remove)
 	return c.tableCommand(cmd, func(ctx context.Context, s *session) error {
 		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/senders"}, sendersTable)

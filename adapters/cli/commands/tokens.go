@@ -24,8 +24,8 @@ type tokensResponse struct {
 func (c *factory) tokens() *cobra.Command {
 	return c.tableCommand(&cobra.Command{
 		Use: "tokens", Short: "show when each token was last used on a node",
-		Long: "A node knows only its own requests since it started, so run this for each node, and not through a " +
-			"load balancer. LINE is the line in that node's TOKENS_FILE.",
+		Long: "A node knows only the requests that it has served since its start, so run the command against each " +
+			"node, and not through a load balancer. LINE is the line in that node's TOKENS_FILE.",
 	}, func(ctx context.Context, s *session) error {
 		_, err := fetchAndPrint(ctx, s, client.Request{Path: "/tokens"}, tokensResponse.table)
 		return err

@@ -105,7 +105,8 @@ func (o *writeOptions) run(ctx context.Context, s *session) error {
 func assignment(text string, index func(string, byte) int) (name, value string, err error) {
 	cut := index(text, '=')
 	if cut < 1 {
-		return "", "", fault.Field("the argument", "is "+strconv.Quote(text), "NAME=VALUE")
+		return "", "", fault.Field("the argument", "is "+strconv.Quote(text),
+			"NAME=VALUE, such as cpu_usage=75.5 for the sample or host=web-1 for a tag")
 	}
 	return text[:cut], text[cut+1:], nil
 }
@@ -234,7 +235,8 @@ func (s *session) confirm(ctx context.Context, prompt string) error {
 		return nil
 	}
 	if !cli.IsTerminal(s.stdin) {
-		return fault.Field("--yes", "is missing", "it, because there is no terminal to confirm in")
+		return fault.Field("--yes", "is missing",
+			"--yes to confirm, since the command cannot prompt without a terminal")
 	}
 	s.notef("%s [y/N]", prompt)
 	typed := make(chan string, 1)

@@ -82,13 +82,14 @@ func Command(
 			"key=value adds a tag to all series instead; {file} in the value is the file's name,\n"+
 			"and {database} the database in an export of InfluxDB")
 	flags.StringArrayVar(&o.changingTags, "changing-tag", nil,
-		"like --tag, for a `column` that can change, such as a status: it does not make events with one ID distinct")
+		"like --tag, for a `column` that can change, such as a status: rows with one ID are one event even if they "+
+			"differ in this column")
 	flags.StringArrayVar(&o.sources, "source", nil,
 		"tag `column` that names the source of a row and never changes, such as account;\n"+
-			"stored samples with other values of it are neither compared nor deleted")
+			"stored samples of other sources are neither compared nor deleted")
 	flags.BoolVar(&o.sync, "sync", false,
-		"the input is complete for its period: delete the stored samples of its source that it lacks; "+
-			"needs an admin token")
+		"treat the input as complete for its period: delete the stored samples of the same source that the input "+
+			"lacks; needs an admin token")
 	flags.StringVar(&o.file.ID, "id", "", "`column` of a table with event IDs; default: "+metric.EventIDColumn)
 	flags.BoolVar(&o.normalizeBounds, "normalize-bounds", false,
 		`store le="1" and quantile="1" as "1.0", as scrapes do; for the history of Prometheus 2`)
@@ -101,8 +102,8 @@ func Command(
 	flags.StringVar(&o.file.TimeFormat, "time-format", "",
 		"`order` of day, month and year, such as dd/mm/yyyy; excel for spreadsheet serial dates")
 	flags.StringVar(&o.file.RepeatedHour, "repeated-hour", "",
-		"`which` instant a local time is that clocks show twice: first, second, both in turn, "+
-			"or order to go by the rows; default: by row order, if that is clear")
+		"`which` occurrence is meant in the hour that daylight saving time repeats: first, second, both "+
+			"(one row each), or order (by the order of the rows); default: order, if that is unambiguous")
 	flags.BoolVar(&o.file.NoComments, "no-comments", false, "rows of a table that begin with # are data")
 	flags.BoolVar(&o.file.SkipText, "skip-text", false,
 		"skip and count the lines of a table that have text and no number, such as error messages, "+
@@ -112,19 +113,23 @@ func Command(
 	flags.StringVar(&o.precision, "precision", "",
 		"`unit` of line protocol timestamps: ns, us, ms or s; default: by their magnitude")
 	flags.BoolVar(&o.replace, "replace", false,
-		"replace the stored samples of each series and time that differs; always on for line protocol")
+		"replace stored samples if the input has another value for the same series and time; always on for line "+
+			"protocol")
 	flags.BoolVar(&o.move, "move", false,
-		"remove the stored events that the input has with the same value, but other tags or another time; "+
-			"needs an admin token")
+		"if an ID is stored with the same value but other tags or another time, delete the stored event; needs an "+
+			"admin token")
 	flags.StringVar(&o.from, "from", "",
 		"start `time` of the period, such as -90d; earlier rows are skipped; default: the first row")
 	flags.StringVar(&o.to, "to", "",
 		"end `time` of the period, such as now; later rows are skipped; default: the last row")
 	flags.BoolVar(&o.once, "once", false,
-		"count rows once that several files have, or that a pipe repeats; with --replace, the last file wins")
+		"count a row once if several files have it, or if piped input repeats a stored row; with --replace, the last "+
+			"file wins")
 	flags.BoolVar(&o.add, "add", false,
-		"add the new rows, even beside stored samples or files that differ; stored rows still count once")
-	flags.BoolVar(&o.again, "again", false, "store everything, including samples that were imported before")
+		"store new rows even if they conflict with stored samples or another file; rows that are already stored "+
+			"still count once")
+	flags.BoolVar(&o.again, "again", false,
+		"store all rows without checks; rows without IDs that were imported before count twice")
 	cli.CompleteFlag(cmd, "encoding", cli.CompleteValues("windows-1250", "windows-1251", "windows-1252", "utf-16le"))
 	cli.CompleteFlag(cmd, "format", cli.CompleteValues(samplefile.FormatTable, samplefile.FormatJSON,
 		samplefile.FormatInflux, samplefile.FormatPrometheus))

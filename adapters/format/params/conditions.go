@@ -76,7 +76,8 @@ func parseComposed(p Params, spec aggregate.QuerySpec, req *aggregate.Request) (
 	switch {
 	case req.Has(aggregate.Share) && len(req.Conditions) == 0 && spec.Where.IsZero():
 		return fault.Field("where", "is missing",
-			"the part for share, such as value>500 or status=~5..; for the share of each group use share_of_sum")
+			"the condition whose share to compute, such as value>500 or status=~5..; for each group's share of the "+
+				"total, use share_of_sum")
 	case (req.Has(aggregate.ShareOfCount) || req.Has(aggregate.ShareOfSum)) && len(spec.GroupBy) == 0:
 		return fault.Field(aggregate.FieldGroupBy, "is missing", "the tags whose groups share the total")
 	case !given && req.Has(aggregate.CountDistinct):

@@ -38,8 +38,8 @@ func (a *API) query(x *response.Exchange, r *http.Request, _ map[string]string) 
 	case len(words) >= 3 && words[0] == "CREATE" && words[1] == "DATABASE":
 	default:
 		return fault.New(fault.Invalid, "unsupported_statement",
-			"InfluxQL is not supported, except SHOW DATABASES and CREATE DATABASE, "+
-				"for there is one database, which takes any name; read with GET /aggregate and GET /metrics/{name}")
+			"InfluxQL is not supported, except SHOW DATABASES and CREATE DATABASE; query with /aggregate, "+
+				"/api/v1/query or /sql")
 	}
 	if err := x.Caller.Require(access.Write); err != nil {
 		return err

@@ -156,7 +156,8 @@ func notSelect(text string) error {
 			"PIVOT cpu ON host IN ('a', 'b') USING avg(value) GROUP BY time"
 		return Invalid(message)
 	}
-	return Invalid("this is not a SELECT statement; only those are allowed")
+	return Invalid("this is not a SELECT statement, and SQL is read-only; to store samples, use POST /metrics or " +
+		"raftmetrics import")
 }
 
 // trimTerminator returns a statement without its semicolon and any comments after it, so that it can be a subquery.

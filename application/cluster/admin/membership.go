@@ -16,7 +16,7 @@ import (
 )
 
 var errSingleNode = fault.New(fault.Conflict, "single_node",
-	"this node is a cluster by itself and takes no part in another; start nodes with NODE_ROLE for a cluster")
+	"this is a single node, and not a cluster; to form a cluster, start the nodes with NODE_ROLE")
 
 var (
 	errNoSecret = fault.New(fault.Conflict, "cluster_secret_missing",
