@@ -139,6 +139,9 @@ func (b *SelectedBuilder) AddKnown(row Row) bool {
 }
 
 func (b *SelectedBuilder) addRow(row Row) {
+	if len(b.rows) == cap(b.rows) { // append grows large slices by a quarter, and would copy each row five times.
+		b.rows = slices.Grow(b.rows, len(b.rows))
+	}
 	b.ids = append(b.ids, row.ID)
 	b.rows = append(b.rows, selectedRow{first: row.First, last: row.Last, value: row.Value})
 }
