@@ -134,7 +134,8 @@ export function names(data, chart, figures = "") {
     el("div", { class: "figure-list", ...group },
       el("table", {}, el("thead", {}, el("tr", {}, heads)), el("tbody", {}, entries.flatMap(rows))));
   const earlier = shown.length === 0 && data.lines.find((line) => line.earlier)?.earlier;
-  const keys = [earlier && `Faded: ${earlier.label}`, chart.span.bars && chart.plot?.hasUnsettled && "Hatched: partial"];
+  const isHatched = chart.span?.bars && chart.plot?.hasUnsettled;
+  const keys = [earlier && `Faded: ${earlier.label}`, isHatched && "Hatched: partial"];
   const key = keys.some(Boolean) ? [el("p", { class: "legend-note" }, keys.filter(Boolean).join(" · "))] : [];
   return [keepScroll(list, chart), ...key, ...notes(data)];
 }
