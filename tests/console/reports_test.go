@@ -344,7 +344,7 @@ func missingSeries(t *testing.T, u *user) {
 	}
 	u.export(usage + "agg=sum&view=table&top=5")
 	u.see("Top 5 of 35")
-	u.wantText(warningsText, "")
+	u.wantText(warningsText, "An alert on this covers all series.")
 }
 
 func exactSQL(t *testing.T, u *user) {
