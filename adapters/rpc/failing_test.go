@@ -8,14 +8,19 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
-// TestFailingSamplesAreSent also has a node that ignores the request for them, as release 7f282547 does.
-func TestFailingSamplesAreSent(t *testing.T) {
+func queryCountingFailing(t *testing.T) aggregate.Query {
+	t.Helper()
 	where, errWhere := aggregate.ParseWhere("value>1")
 	q, err := aggregate.NewQuery(aggregate.QuerySpec{Metric: testName(t), Where: where})
 	if err = errors.Join(err, errWhere); err != nil {
 		t.Fatal(err)
 	}
-	q = q.CountingFailing()
+	return q.CountingFailing()
+}
+
+// TestFailingSamplesAreSent also has a node that ignores the request for them, as release 7f282547 does.
+func TestFailingSamplesAreSent(t *testing.T) {
+	q := queryCountingFailing(t)
 	for _, isOld := range []bool{false, true} {
 		request := encodeQuery(q)
 		request.CountsFailing = request.GetCountsFailing() && !isOld

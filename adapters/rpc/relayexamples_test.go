@@ -28,9 +28,9 @@ func examplesOf(t *testing.T, method protoreflect.MethodDescriptor) (examples []
 	t.Helper()
 	if method.Name() == "Partials" {
 		for seed := range 200 {
-			examples = append(examples, filler{t: t}.partials(seed))
+			examples = append(examples, filler{t: t}.partials(rapid.Custom(drawQuery).Example(seed), seed))
 		}
-		return examples
+		return append(examples, filler{t: t}.partials(queryCountingFailing(t), 0))
 	}
 	for _, f := range []filler{{t: t}, {t: t, readsArchive: true}} {
 		request, response := newMessage(t, method.Input()), newMessage(t, method.Output())
@@ -161,9 +161,8 @@ func clearFields(message proto.Message, names ...protoreflect.Name) {
 	}
 }
 
-// partials returns a random query with its table, in which the independent parts are filled.
-func (f filler) partials(seed int) exchange {
-	q := rapid.Custom(drawQuery).Example(seed)
+// partials returns a query with a random table, in which the independent parts are filled.
+func (f filler) partials(q aggregate.Query, seed int) exchange {
 	request := &workerpb.PartialsRequest{}
 	f.fill(request.ProtoReflect())
 	matchers := request.GetQuery().GetMatchers()
