@@ -162,11 +162,10 @@ func (p *pair) changeOrders(r *rand.Rand, cutoff *metric.Timestamp) {
 	}
 }
 
-// TestSummariesEqualMemory queries events between all kinds of changes. The smaller cache has the memory for only some
-// of the summaries, and spills chunks.
+// TestSummariesEqualMemory queries events between all kinds of changes. The smaller cache has to spill chunks.
 func TestSummariesEqualMemory(t *testing.T) {
 	t.Parallel()
-	for _, cacheBytes := range []int64{16 << 20, 1 << 20} {
+	for _, cacheBytes := range []int64{16 << 20, 256 << 10} {
 		t.Run(fmt.Sprint(cacheBytes>>10, " KiB"), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(testseed.Get(t), uint64(cacheBytes)))
@@ -228,5 +227,39 @@ func TestRepeatedCountOfEndedSeriesDecodesNoLongChunk(t *testing.T) {
 	table, err := p.duck.Partials(t.Context(), []shard.ID{0}, request.Query)
 	if err != nil || table.SamplesRead > events/4 {
 		t.Errorf("%d of %d samples were read: %v", table.SamplesRead, events, err)
+	}
+}
+
+// TestShortSeriesBesideLongOnesUseNoRollups has a flush with rollups, in which most samples are of another metric.
+func TestShortSeriesBesideLongOnesUseNoRollups(t *testing.T) {
+	t.Parallel()
+	p, statements := countingPair(t, ".hours")
+	c := outbound.Columns{Keys: []string{`m1{host="a"}`}}
+	add := func(series int, at int64) {
+		c.Series, c.Timestamps = append(c.Series, uint32(series)), append(c.Timestamps, at)
+		c.Values = append(c.Values, float64(at%7))
+	}
+	for i := range 2000 {
+		c.Keys = append(c.Keys, fmt.Sprintf(`m0{order="%d"}`, i))
+		for k := range int64(3) {
+			add(1+i, int64(i)*(hour/100)+k*(hour/360))
+		}
+	}
+	for at := int64(0); at < day; at += hour / 2000 {
+		add(0, at)
+	}
+	p.append(c)
+	p.flush()
+	statements.Store(0)
+	for range 2 {
+		p.checkRequest(ordersRequest(t, aggregate.QuerySpec{}, "count,sum"))
+	}
+	if statements.Load() > 0 || p.duck.SummaryReads() == 0 {
+		t.Errorf("%d statements for rollups and %d reads of summaries", statements.Load(), p.duck.SummaryReads())
+	}
+	p.duck.ForgetRecent()
+	p.checkRequest(ordersRequest(t, aggregate.QuerySpec{}, "count,sum"))
+	if statements.Load() == 0 {
+		t.Error("no rollups were read without the recent chunks")
 	}
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/catalog"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/chunk"
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
+	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/spill"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 )
 
@@ -180,6 +182,36 @@ func (p metricPart) countNeeded(scan *Scan) (chunks int) {
 		}
 	}
 	return chunks
+}
+
+// HasFewSamples reports whether r has a span in memory, with about samplesMax samples of a metric or fewer. Estimates
+// from a shard's runs cannot tell, since other metrics may have far more samples in each series.
+func (r *Recent) HasFewSamples(of catalog.MetricID, span metric.Interval, samplesMax int) bool {
+	if slices.ContainsFunc(r.files, func(f *spill.File) bool { return f.Times().Overlaps(span) }) {
+		return false
+	}
+	for _, s := range r.segments {
+		if s.times.Overlaps(span) {
+			samplesMax -= s.partOf(of).estimateSamples()
+		}
+		if samplesMax < 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// estimateSamples extrapolates from the heads of a few chunks.
+func (p metricPart) estimateSamples() int {
+	const probesMax = 32
+	chunks, samples := p.chunkCount(), 0
+	probes := min(chunks, probesMax)
+	for i := range probes {
+		k := p.offsets[p.first] + uint32(chunks*(2*i+1)/(2*probes))
+		head, _ := chunk.HeadOf(shardfile.WithoutOrder(p.chunk(k))) // It was parsed before it was added.
+		samples += head.Count
+	}
+	return samples * chunks / max(1, probes)
 }
 
 // Reaches reports whether r may have samples in a span.
