@@ -22,35 +22,41 @@ import (
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
 )
 
-// TestCountersEqualPrometheus compares stats and charts by days with Prometheus' engine over the visible samples: with
-// outlines in days and in monthly files, with some files that lack them, and before and after days are rewritten.
+// TestCountersEqualPrometheus compares stats and charts by days with Prometheus' engine over the visible samples.
 func TestCountersEqualPrometheus(t *testing.T) {
 	t.Parallel()
 	for _, seed := range testseed.Range(t, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newCounters(t, seed)
-			c.compare(t)
-			c.derive(t, "first")
-			c.compare(t)
-			c.hide()
-			c.compare(t)
-			var versions []archive.Version
-			for _, old := range c.view.Versions {
-				v, some, err := c.Rewrite(t.Context(), "", old, "second", c.view.Hidden)
-				check(t, err)
-				if some {
-					versions = append(versions, v)
-				}
-			}
-			c.view = archive.View{Versions: versions, Months: c.view.Months}
-			c.compare(t)
-			c.ageDay(&c.view.Versions[c.IntN(len(versions))])
-			c.derive(t, "second")
-			c.ageMonth(&c.view.Months[c.IntN(len(c.view.Months))])
-			c.compare(t)
+			c.throughEachState(t, c.compare)
 		})
 	}
+}
+
+// throughEachState calls compare with outlines in days and in monthly files, with some files that lack them, and before
+// and after days are rewritten.
+func (c *counters) throughEachState(t *testing.T, compare func(*testing.T)) {
+	t.Helper()
+	compare(t)
+	c.derive(t, "first")
+	compare(t)
+	c.hide()
+	compare(t)
+	var versions []archive.Version
+	for _, old := range c.view.Versions {
+		v, some, err := c.Rewrite(t.Context(), "", old, "second", c.view.Hidden)
+		check(t, err)
+		if some {
+			versions = append(versions, v)
+		}
+	}
+	c.view = archive.View{Versions: versions, Months: c.view.Months}
+	compare(t)
+	c.ageDay(&c.view.Versions[c.IntN(len(versions))])
+	c.derive(t, "second")
+	c.ageMonth(&c.view.Months[c.IntN(len(c.view.Months))])
+	compare(t)
 }
 
 const counterDays = 20
@@ -81,13 +87,17 @@ func newCounters(t *testing.T, seed uint64) *counters {
 				}
 			}
 			all = append(all, rawdata.Series{
-				Series:  must(metric.ParseSeriesKey(fmt.Sprintf(`m{n="%d",odd=%q}`, n, []string{"a", `"é\`}[n%2]))),
+				Series:  counterSeries(n),
 				Columns: []rawdata.Column{rawdata.NewColumn(times, values)},
 			})
 		}
 		w.write(t, d, sourceOf(all...))
 	}
 	return c
+}
+
+func counterSeries(n int) metric.Series {
+	return must(metric.ParseSeriesKey(fmt.Sprintf(`m{n="%d",odd=%q}`, n, []string{"a", `"é\`}[n%2])))
 }
 
 // counter returns samples with resets, gaps and stale markers, which may be at each midnight.

@@ -49,5 +49,6 @@ func TestAggregationsFetchAhead(t *testing.T) {
 	expect("samples-", "90m", 0)
 	expect("samples-", "30m", 0)
 	expect("samples-", "1d", aggregate.DetailSpread)
-	expect("samples-", "1d", aggregate.DetailSteps)
+	expect("samples-", "12h", aggregate.DetailSteps)
+	expect("series-", "1d", aggregate.DetailSteps)
 }

@@ -262,7 +262,7 @@ func (w *world) rewrite(t *testing.T) {
 func (w *world) compare(t *testing.T, rounds int) {
 	t.Helper()
 	for range rounds {
-		w.compareAggregates(t)
+		w.compareRequest(t, w.request(), worldDays)
 		w.compareSamples(t)
 		w.comparePushdown(t)
 		w.compareMiddles(t)
@@ -317,10 +317,10 @@ func search(r aggregate.Request, partials func(aggregate.Query) (aggregate.Table
 	return values, ""
 }
 
-// partials reads the archive as gateways do: some days at a time, and the leads afterwards.
-func (w *world) partials(ctx context.Context, q aggregate.Query) (aggregate.Table, error) {
+// partials reads the archive as gateways do: three or all days at a time, and the leads afterwards.
+func (w *world) partials(ctx context.Context, q aggregate.Query, days int) (aggregate.Table, error) {
 	j, view := aggregate.NewJoiner(q), w.view
-	for view.Versions = range slices.Chunk(w.view.Versions, pick(w, 3, worldDays)) {
+	for view.Versions = range slices.Chunk(w.view.Versions, pick(w, 3, days)) {
 		if err := j.Add(must(w.ArchivePartials(ctx, view, q.WithEdges().WithoutLead()))); err != nil {
 			return aggregate.Table{}, err
 		}
@@ -352,11 +352,10 @@ func (read wholeArchive) SearchArchive(query func() (aggregate.Query, bool), tak
 	return nil
 }
 
-func (w *world) compareAggregates(t *testing.T) {
+func (w *world) compareRequest(t *testing.T, r aggregate.Request, days int) {
 	t.Helper()
-	r := w.request()
 	got, gotCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
-		return w.partials(t.Context(), q)
+		return w.partials(t.Context(), q, days)
 	})
 	want, wantCode := search(r, func(q aggregate.Query) (aggregate.Table, error) {
 		return w.shards.Partials(t.Context(), worldShards, q)
