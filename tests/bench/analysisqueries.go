@@ -16,6 +16,9 @@ import (
 // afterAggregation replaces afterResponse except for SQL, since some queries cost little more than idling that long.
 const afterAggregation = 10 * time.Millisecond
 
+// earlyTurns is the number of turns before a query counts as a later one.
+const earlyTurns = 2
+
 // runner runs queries on one system.
 type runner struct {
 	name   string
@@ -35,24 +38,27 @@ type turnRow struct {
 func (t *analysisTrial) measureQueries(ctx context.Context, prefix string) error {
 	for i, q := range t.data.Queries {
 		progress("%s: %s%s", t.data.Name, prefix, q.Name)
-		rows := make([]turnRow, 2)
-		if i == 0 || t.hasPart(partFirst) {
+		starts := 0
+		if t.hasPart(partFirst) {
+			starts = t.loads
+		} else if i == 0 {
+			starts = 1
+		}
+		for range starts {
 			if err := t.restartAll(ctx, prefix); err != nil {
 				return err
 			}
-			rows = []turnRow{{name: ", first after a start"}, {name: ", second"}}
-		}
-		rows = append(rows, slices.Repeat([]turnRow{{name: ", later"}}, t.rounds)...)
-		if t.hasPart(partSQL) {
-			rows = append(rows, turnRow{isSQL: true})
-			rows = append(rows, slices.Repeat([]turnRow{{name: ", later by SQL", isSQL: true}}, t.rounds)...)
-		}
-		if err := t.profiled(ctx, fmt.Sprint(t.data.Samples, "-", q.Name), t.systems, func() error {
-			for turn, row := range rows {
-				t.runTurn(ctx, prefix, q, turn, row)
+			first := []turnRow{{name: ", first after a start"}, {name: ", second"}}
+			if err := t.runTurns(ctx, prefix, q, 0, first); err != nil {
+				return err
 			}
-			return context.Cause(ctx)
-		}); err != nil {
+		}
+		if starts == 0 {
+			if err := t.runTurns(ctx, prefix, q, 0, make([]turnRow, earlyTurns)); err != nil {
+				return err
+			}
+		}
+		if err := t.runTurns(ctx, prefix, q, earlyTurns, t.laterRows()); err != nil {
 			return err
 		}
 		for _, s := range t.systems {
@@ -64,15 +70,36 @@ func (t *analysisTrial) measureQueries(ctx context.Context, prefix string) error
 	return nil
 }
 
+func (t *analysisTrial) laterRows() []turnRow {
+	rows := slices.Repeat([]turnRow{{name: ", later"}}, t.rounds)
+	if t.hasPart(partSQL) {
+		rows = append(rows, turnRow{isSQL: true})
+		rows = append(rows, slices.Repeat([]turnRow{{name: ", later by SQL", isSQL: true}}, t.rounds)...)
+	}
+	return rows
+}
+
+// runTurns runs one turn for each row.
+func (t *analysisTrial) runTurns(
+	ctx context.Context, prefix string, q analysis.Query, firstTurn int, rows []turnRow,
+) error {
+	return t.profiled(ctx, fmt.Sprint(t.data.Samples, "-", q.Name, "-from-turn-", firstTurn), t.systems, func() error {
+		for i, row := range rows {
+			t.runTurn(ctx, prefix, q, firstTurn+i, row)
+		}
+		return context.Cause(ctx)
+	})
+}
+
 // measureBesideWrites runs the queries in rotation, and writes to all servers before each. The writes are not measured.
 func (t *analysisTrial) measureBesideWrites(ctx context.Context) error {
 	if !t.hasPart(partArriving) {
 		return nil
 	}
 	progress("%s: beside arriving orders", t.data.Name)
-	for turn := range 2 + t.rounds {
+	for turn := range earlyTurns + t.rounds {
 		var row turnRow
-		if turn >= 2 {
+		if turn >= earlyTurns {
 			row.name = ", later beside arriving orders"
 		}
 		for _, q := range t.data.Queries {

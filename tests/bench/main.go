@@ -94,7 +94,8 @@ func main() {
 	flag.IntVar(&o.times, "samples", 10_000, "samples of each series")
 	flag.IntVar(&o.step, "step", workload.StepUsual, "deviation of the load's random walks, in hundredths")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each query, of which the median counts")
-	flag.IntVar(&o.loads, "loads", 1, "fresh loads of each system, of which the median counts")
+	flag.IntVar(&o.loads, "loads", 1,
+		"fresh loads of each system, or of some shapes restarts before a query, of which the median counts")
 	flag.StringVar(&o.chosen, "ask", "",
 		"queries to run, such as Q1,Q5 or, of the shape month, topk,sql-daily; or none; "+
 			"of the shape aged, the part archive or payloads; of the shape events, such as total,bill; "+
