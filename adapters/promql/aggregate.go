@@ -27,7 +27,8 @@ import (
 // aggregate(selector[range], …) at the time t is the window of GET /aggregate that has the milliseconds (t - range, t],
 // like any range of PromQL. The engine never runs it: each call is computed first, and replaced by its result.
 
-var aggregateParams = []string{"agg", "group_by", "where" + params.Repeatable, "of", "hold"}
+var aggregateParams = append([]string{"agg", "group_by", "where" + params.Repeatable, "of", "hold"},
+	periodParams...)
 
 func errAggregate(problem string) error {
 	return fault.New(fault.Invalid, "invalid_query", dialect.Aggregate+"(): "+problem)
@@ -37,7 +38,7 @@ func errAggregate(problem string) error {
 func checkAggregateCalls(expression parser.Expr) (err error) {
 	parser.Inspect(expression, func(n parser.Node, path []parser.Node) error {
 		if call, ok := n.(*parser.Call); ok && call.Func.Name == dialect.Aggregate && err == nil {
-			if _, _, err = aggregateRequest(call); err == nil && slices.ContainsFunc(path, hasOwnSteps) {
+			if _, err = parseAggregateCall(call); err == nil && slices.ContainsFunc(path, hasOwnSteps) {
 				err = errAggregate("it cannot be used in info(), or in a subquery with @")
 			}
 		}
@@ -51,15 +52,21 @@ func hasOwnSteps(n parser.Node) bool {
 	return operationOf(n) == "info" || ok && (sub.Timestamp != nil || sub.StartOrEnd != 0)
 }
 
-// aggregateRequest returns the request of a call, without range and window.
-func aggregateRequest(call *parser.Call) (req inbound.AggregateRequest, of *parser.MatrixSelector, err error) {
+// aggregateArguments are the arguments of a call.
+type aggregateArguments struct {
+	request inbound.AggregateRequest // without range and window
+	of      *parser.MatrixSelector
+	period  callPeriod
+}
+
+func parseAggregateCall(call *parser.Call) (a aggregateArguments, err error) {
 	of, ok := unwrap(call.Args[0]).(*parser.MatrixSelector)
 	if !ok {
-		return req, nil, errAggregate("it reads stored samples, not a subquery")
+		return a, errAggregate("it reads stored samples, not a subquery")
 	}
 	selector, _ := of.VectorSelector.(*parser.VectorSelector)
 	if selector.Timestamp != nil || selector.StartOrEnd != 0 || selector.Anchored || selector.Smoothed {
-		return req, nil, errAggregate("its selector can have an offset, but no other modifier")
+		return a, errAggregate("its selector can have an offset, but no other modifier")
 	}
 	var names []string
 	var tags []metric.Matcher
@@ -68,19 +75,19 @@ func aggregateRequest(call *parser.Call) (req inbound.AggregateRequest, of *pars
 		case m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual:
 			names = append(names, m.Value)
 		case m.Name == model.MetricNameLabel, mayBeNameTag(m.Name):
-			return req, nil, errAggregate("it cannot select by " + m.String())
+			return a, errAggregate("it cannot select by " + m.String())
 		default:
 			tags = append(tags, tagMatcher(m))
 		}
 	}
 	if len(names) != 1 {
-		return req, nil, errAggregate("its selector must name one metric")
+		return a, errAggregate("its selector must name one metric")
 	}
 	query := url.Values{}
 	for i, arg := range call.Args[1:] {
 		text, ok := unwrap(arg).(*parser.StringLiteral)
 		if !ok {
-			return req, nil, errAggregate("its aggregation and parameters must be strings")
+			return a, errAggregate("its aggregation and parameters must be strings")
 		}
 		name, value, _ := strings.Cut(text.Val, "=")
 		if i == 0 {
@@ -88,16 +95,19 @@ func aggregateRequest(call *parser.Call) (req inbound.AggregateRequest, of *pars
 		}
 		query.Add(name, value)
 	}
-	req, err = params.AggregateOf(names[0], tags, query.Encode(), aggregateParams...)
+	a.of = of
+	if a.period, err = cutPeriod(query); err == nil {
+		a.request, err = params.AggregateOf(names[0], tags, query.Encode(), aggregateParams...)
+	}
 	switch {
 	case err != nil:
-		return req, nil, errAggregate(fault.From(err).WithFieldNames(params.FieldNames).Message())
-	case len(req.Aggregations) > 1:
-		return req, nil, errAggregate("it computes one aggregation")
-	case req.IsTimeWeighted() && req.HoldLimit == 0:
-		return req, nil, errAggregate(`say how long a value holds, as in "hold=15m" or "hold=forever"`)
+		return a, errAggregate(fault.From(err).WithFieldNames(params.FieldNames).Message())
+	case len(a.request.Aggregations) > 1:
+		return a, errAggregate("it computes one aggregation")
+	case a.request.IsTimeWeighted() && a.request.HoldLimit == 0:
+		return a, errAggregate(`say how long a value holds, as in "hold=15m" or "hold=forever"`)
 	}
-	return req, of, nil
+	return a, a.period.check(of.Range, a.request.Query.GroupBy())
 }
 
 // replaceAggregateCalls computes the calls of a statement at the steps at which the engine will ask for them. It
@@ -135,10 +145,12 @@ func (x *execution) replaceAggregateCalls(
 func (x *execution) computeAggregate(
 	ctx context.Context, t target, from *queryable, call *parser.Call,
 ) (promql.Matrix, error) {
-	req, of, err := aggregateRequest(call)
+	arguments, err := parseAggregateCall(call)
 	if err != nil {
 		return nil, err
 	}
+	req, of := arguments.request, arguments.of
+	req.PromQLArguments = arguments.period.arguments
 	req.Requirement = from.requirement
 	req.Purpose = x.engine.options.Purpose
 	req.Now = metric.Timestamp(x.engine.options.Now().UnixMicro())
@@ -162,7 +174,12 @@ func (x *execution) computeAggregate(
 		}
 		n.request.Suspects = nil
 	}
-	if err := n.compute(ctx, t); err != nil {
+	if arguments.period.IsZero() {
+		err = n.compute(ctx, t)
+	} else {
+		err = n.computePeriods(ctx, t, arguments.period)
+	}
+	if err != nil {
 		return nil, err
 	}
 	matrix := slices.DeleteFunc(n.matrix, func(s promql.Series) bool { return len(s.Floats) == 0 })
@@ -227,34 +244,61 @@ func (n *aggregateCall) computeSpaced(ctx context.Context, first millis, steps, 
 	return nil
 }
 
-// read adds the values of count windows, which are every stride-th from that of the step at first. Even one is read as
-// a window, since a rate without windows is another number.
+// read adds the values of count windows, which are every stride-th from that of the step at first.
 func (n *aggregateCall) read(ctx context.Context, first millis, count, stride int64) error {
 	step := stride * n.width
 	begin := first - n.offset - n.width + 1
-	span := calendar.Between(micros(begin, 0), micros(begin+(count-1)*step+n.width, 0)-1)
-	window, err := calendar.WindowOf(n.width * microsPerMilli)
+	isRead := false
+	err := n.readWindows(ctx, begin, begin+(count-1)*step+n.width-1, n.width, func(result *aggregate.Result) error {
+		isRead = true
+		points := min(int64(result.CellCount), int64(result.GroupCount)*count)
+		if err := n.from.take(float64(points) * pointBytes); err != nil {
+			return err
+		}
+		for r := result.Read(); r.NextGroup(); {
+			index := n.indexOf(r.Tags)
+			series := &n.matrix[index]
+			for r.NextWindow() {
+				at := r.End.UnixMilli() - 1 + n.offset
+				if v := r.Values[0]; !v.Null && (stride == 1 || (at-first)%step == 0) {
+					series.Floats = append(series.Floats, promql.FPoint{T: at, F: v.Number})
+				}
+			}
+		}
+		return nil
+	})
+	if isRead || count <= 1 || !mayNeedFewerWindows(err, stride) {
+		return err
+	}
+	if err := n.read(ctx, first, count/2, stride); err != nil {
+		return err
+	}
+	return n.read(ctx, first+count/2*step, count-count/2, stride)
+}
+
+// readWindows passes the milliseconds from first to last to use, in windows of a width, unless the metric is unknown.
+// Even one window is read as a window, since a rate without windows is another number.
+func (n *aggregateCall) readWindows(
+	ctx context.Context, first, last, width millis, use func(*aggregate.Result) error,
+) error {
+	span := calendar.Between(micros(first, 0), micros(last+1, 0)-1)
+	window, err := calendar.WindowOf(width * microsPerMilli)
 	if err == nil {
 		window, err = window.WithOffset(calendar.WindowOffset{Micros: int64(span.From() - window.Start(span.From()))})
+	}
+	if err == nil {
+		err = aggregate.CheckWindows(window, span.From(), span.To())
 	}
 	if err != nil {
 		return err
 	}
 	req := n.request
 	req.Query = req.Query.Within(span).InWindows(window)
-	var result aggregate.Result
-	if err = aggregate.CheckWindows(window, span.From(), span.To()); err == nil {
-		result, err = n.from.queries.Aggregate(ctx, req)
-	}
-	switch {
-	case codeOf(err) == "metric_not_found":
+	result, err := n.from.queries.Aggregate(ctx, req)
+	if codeOf(err) == "metric_not_found" {
 		return nil
-	case count > 1 && mayNeedFewerWindows(err, stride):
-		if err := n.read(ctx, first, count/2, stride); err != nil {
-			return err
-		}
-		return n.read(ctx, first+count/2*step, count-count/2, stride)
-	case err != nil:
+	}
+	if err != nil {
 		return err
 	}
 	defer result.Release()
@@ -267,20 +311,7 @@ func (n *aggregateCall) read(ctx context.Context, first millis, count, stride in
 	for _, warning := range result.Warnings {
 		n.from.warnings.Add(errors.New(warning))
 	}
-	points := min(int64(result.CellCount), int64(result.GroupCount)*count)
-	if err := n.from.take(float64(points) * pointBytes); err != nil {
-		return err
-	}
-	for r := result.Read(); r.NextGroup(); {
-		series := n.seriesOf(r.Tags)
-		for r.NextWindow() {
-			at := r.End.UnixMilli() - 1 + n.offset
-			if v := r.Values[0]; !v.Null && (stride == 1 || (at-first)%step == 0) {
-				series.Floats = append(series.Floats, promql.FPoint{T: at, F: v.Number})
-			}
-		}
-	}
-	return nil
+	return use(&result)
 }
 
 // mayNeedFewerWindows reports whether a request that has failed with err, which may be nil, should be divided. The
@@ -292,7 +323,8 @@ func mayNeedFewerWindows(err error, stride int64) bool {
 	return errors.Is(err, aggregate.ErrTooManyWindows) || errors.Is(err, aggregate.ErrTooManyCells)
 }
 
-func (n *aggregateCall) seriesOf(tags []metric.Tag) *promql.Series {
+// indexOf returns the place of a group's series in the matrix, to which it adds a new one.
+func (n *aggregateCall) indexOf(tags []metric.Tag) int {
 	b := labels.NewBuilder(labels.EmptyLabels())
 	for _, t := range asLabels(tags) {
 		b.Set(t.Key, t.Value) // An empty value sets nothing.
@@ -304,7 +336,7 @@ func (n *aggregateCall) seriesOf(tags []metric.Tag) *promql.Series {
 		i, n.index[key] = len(n.matrix), len(n.matrix)
 		n.matrix = append(n.matrix, promql.Series{Metric: set})
 	}
-	return &n.matrix[i]
+	return i
 }
 
 // aggregateOperations has the names by which the analyses of an expression know aggregations: those of the functions of

@@ -26,11 +26,11 @@ func (e *Engine) MistakenConditions(ctx context.Context, text string, at time.Ti
 		return nil, nil //nolint:nilerr // the rule's own evaluation reports it
 	}
 	for _, call := range callsOf(expression, dialect.Aggregate) {
-		req, _, err := aggregateRequest(call)
-		if err != nil || len(req.Suspects) == 0 {
+		arguments, err := parseAggregateCall(call)
+		if err != nil || len(arguments.request.Suspects) == 0 {
 			continue
 		}
-		err = rejectWildcards(ctx, e.queries, &req, at.Add(-wildcardLookback), at)
+		err = rejectWildcards(ctx, e.queries, &arguments.request, at.Add(-wildcardLookback), at)
 		switch {
 		case codeOf(err) == wildcard.Code:
 			advice = append(advice, fault.From(err).Message())

@@ -22,10 +22,13 @@ var (
 	macroInSQL = regexp.MustCompile(`\$(filter|promql)\s*\(`)
 )
 
+// periodArgument finds the period of PromQL's aggregate(), also in a text with variables, which no parser reads.
+var periodArgument = regexp.MustCompile("(?s)\\baggregate\\s*\\(.*,\\s*[\"'`]+period=")
+
 // checkLevel rejects a dashboard that the console of an earlier release would misread, while that release may still
 // run in the cluster.
 func checkLevel(d inbound.Dashboard, level cluster.FormatLevel) error {
-	if level >= cluster.VariablesLevel {
+	if level >= max(cluster.VariablesLevel, cluster.PeriodsLevel) {
 		return nil
 	}
 	reject := func(place, spelling string) error {
@@ -38,6 +41,9 @@ func checkLevel(d inbound.Dashboard, level cluster.FormatLevel) error {
 			if spelling := newSpellingIn(query); spelling != "" {
 				return reject("the panel "+fault.Quote(c.Title), spelling)
 			}
+			if hasPeriod(query) {
+				return reject("the panel "+fault.Quote(c.Title), "a calendar period")
+			}
 		}
 	}
 	for _, v := range d.Variables {
@@ -49,6 +55,12 @@ func checkLevel(d inbound.Dashboard, level cluster.FormatLevel) error {
 		return reject("the selector of the markers", spelling)
 	}
 	return nil
+}
+
+// hasPeriod reports whether a query needs cluster.PeriodsLevel.
+func hasPeriod(query url.Values) bool {
+	return query.Get("period") != "" || periodArgument.MatchString(query.Get("promql")) ||
+		periodArgument.MatchString(query.Get("sql"))
 }
 
 // newSpellingIn returns what a query has of cluster.VariablesLevel, or "".

@@ -182,6 +182,7 @@ func (r *ResultReader) evaluateComposed(start metric.Timestamp, hasSamples bool)
 		counted.failing += r.tallied[0].failing
 		counted.distinct += r.tallied[0].distinct
 	}
+	r.failing = counted.failing
 	total := r.composed.totals[start]
 	for i, fn := range r.aggregations {
 		switch fn {

@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -84,6 +85,9 @@ func (req *Request) ShareOfCounterError(evidence CounterEvidence, result *Result
 func (req *Request) quotientOfIncreases(rangeText string) string {
 	part := req.increaseCall(rangeText, req.conditionTexts())
 	if !req.hasShareByTag() {
+		if slices.ContainsFunc(req.PromQLArguments, func(a string) bool { return strings.HasPrefix(a, "grace=") }) {
+			return fmt.Sprintf("%[1]s / on (%[2]s) group_left () (sum by (%[2]s) (%[1]s) > 0)", part, PeriodLabel)
+		}
 		return fmt.Sprintf("%[1]s / on () group_left () (sum(%[1]s) > 0)", part)
 	}
 	return fmt.Sprintf("(%s or 0 * %[2]s) / (%[2]s > 0)", part, req.increaseCall(rangeText, nil))
@@ -97,6 +101,9 @@ func (req *Request) increaseCall(rangeText string, conditions []string) string {
 	}
 	for _, condition := range conditions {
 		arguments = append(arguments, strconv.Quote("where="+condition))
+	}
+	for _, argument := range req.PromQLArguments {
+		arguments = append(arguments, strconv.Quote(argument))
 	}
 	return "aggregate(" + strings.Join(arguments, ", ") + ")"
 }

@@ -17,6 +17,9 @@ const (
 	DetailStep  = "step"
 )
 
+// PeriodLabel tells the periods apart in a call of aggregate() that has a grace.
+const PeriodLabel = "period_start"
+
 // allTimeRange is the longest range of aggregate().
 const allTimeRange = "[100y]"
 

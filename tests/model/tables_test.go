@@ -181,6 +181,7 @@ var readers = []row{
 	{name: "read-sql-aggregate", weight: 1, do: aggregating(oracle.AggregateTable)},
 	{name: "read-sql-histograms", weight: 0.5, do: (*world).readHistogramTable},
 	{name: "read-postgres", weight: 1, do: (*world).readPostgres},
+	{name: "read-period", weight: 2, do: (*world).readPeriod},
 	{name: "read-shares", weight: 2, do: (*world).readShares},
 	{name: "read-wildcard", weight: 1, do: (*world).readWildcard},
 	{name: "read-shifted", weight: 2, do: (*world).readShifted},

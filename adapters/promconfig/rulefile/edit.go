@@ -32,7 +32,11 @@ func (p Parser) encodeChecked(name string, groups []rulegroups.Group) ([]byte, e
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	if err := p.Check(name, content); err != nil {
+	err = p.Check(name, content)
+	if errors.Is(err, errPeriodBelowLevel) {
+		return nil, err
+	}
+	if err != nil {
 		return nil, errors.New(position.ReplaceAllString(err.Error(), "$1"))
 	}
 	return content, nil

@@ -2,7 +2,6 @@ package rulefiles
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/raftmetrics/raftmetrics/domain/alerting/rule"
@@ -28,9 +27,6 @@ func (s *Service) RemoveGroup(ctx context.Context, file, group string) error {
 func (s *Service) EditRule(ctx context.Context, file string, edit rule.Edit) error {
 	return s.edit(ctx, file, func(content []byte) ([]byte, error) {
 		edited, err := s.parser.WithEdit(rule.FileOfAPI(file), content, edit)
-		if errors.Is(err, rule.ErrChanged) {
-			return nil, err
-		}
 		return edited, invalidRules(err)
 	})
 }
@@ -81,10 +77,11 @@ func (s *Service) tryEdit(
 	return err != nil && fault.From(err).Code() == "document_changed", err
 }
 
-// invalidRules returns the error for rules that the parser rejected with err, or nil.
+// invalidRules returns the error for rules that the parser rejected with err, or nil. A conflict stays one: the
+// rules are valid, but have changed meanwhile or need a higher format level.
 func invalidRules(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || fault.KindOf(err) == fault.Conflict {
+		return err
 	}
 	mistakes := strings.Split(err.Error(), "\n")
 	for i, mistake := range mistakes {

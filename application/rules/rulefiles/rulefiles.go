@@ -72,11 +72,7 @@ func (s *Service) SetFile(
 	if content, err = s.parser.Unwrap(rule.FileOfAPI(name), content); err != nil {
 		return f, false, invalidRules(err)
 	}
-	err = s.parser.Check(rule.FileOfAPI(name), content)
-	if fault.KindOf(err) == fault.Conflict { // The file is valid, but not at this format level.
-		return f, false, err
-	}
-	if err != nil {
+	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
 		return f, false, invalidRules(err)
 	}
 	groups, err := s.parser.Parse(rule.FileOfAPI(name), content)
