@@ -21,7 +21,7 @@ const lowestLevel = atLevel(cluster.LevelMin)
 
 func (l atLevel) FormatLevel() cluster.FormatLevel { return cluster.FormatLevel(l) }
 
-func TestNewSpellingsOfVariablesNeedTheirLevel(t *testing.T) {
+func TestNewSpellingsNeedTheirLevel(t *testing.T) {
 	set := func(d inbound.Dashboard, level cluster.FormatLevel) error {
 		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 		documents.EXPECT().Put(gomock.Any(), gomock.Any()).AnyTimes()
@@ -54,12 +54,17 @@ func TestNewSpellingsOfVariablesNeedTheirLevel(t *testing.T) {
 	f(panel("metric=sales&filter=c=$c&parameters=of+a+program"), "")
 	f(panel(in("promql", `sales{c="$c",d=~"${c:regex}"}`)), "")
 	f(panel(in("sql", `FROM promql('sales{c="$c"}') WHERE c = '$c' AND time > $from`)), "")
+	f(panel("metric=calls&agg=sum&compare=period&filter=period%3D1mo"), "")
+	f(panel(in("promql", `aggregate(calls{a="b",q="period=1d"}[1h], "sum", "where=period=1d")`)), "")
 
 	f(panel(in("promql", `sales{c="${c:optional}"}`)), "${c:optional}")
 	f(panel("metric=sales&filter=c=~${c:pattern}"), "${c:pattern}")
 	f(panel(in("sql", "FROM sales WHERE $filter(c, $c)")), "$filter()")
 	f(panel("metric=sales&also="+url.QueryEscape(in("sql", "FROM $promql('sales')"))), "$promql()")
 	f(panel(in("sql", "SELECT $1")+"&parameters=[1]"), "parameters")
+	f(panel("metric=a&also="+url.QueryEscape("metric=calls&agg=sum&period=1mo")), "calendar period")
+	f(panel(in("promql", `aggregate(calls{c="$c"}[32d], "sum", "period=1mo")`)), "calendar period")
+	f(panel(in("sql", `FROM promql('aggregate(calls[2d], ''sum'', ''period=1d'')', $to)`)), "calendar period")
 	f(inbound.Dashboard{Markers: new(`deploy{c="${c:optional}"}`)}, "markers")
 	f(inbound.Dashboard{Variables: []inbound.Variable{{Name: "d", Label: "d", Match: `{c="${c:optional}"}`}}}, "$d")
 }

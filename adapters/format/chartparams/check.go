@@ -20,7 +20,7 @@ import (
 // The parameters that the console knows: of each query, and those that only the first has for the whole chart.
 var (
 	queryNames = strings.Fields(
-		"mode metric agg by hold part of events promql sql unit legend reduce mappings step scrape " +
+		"mode metric agg by hold part of period events promql sql unit legend reduce mappings step scrape " +
 			"mirror unstacked listed decimals levels ref filter parameters",
 	)
 	chartNames = strings.Fields("span from to window refresh top axis zone view min max style stack thresholds text " +
@@ -54,6 +54,7 @@ var checks = map[string]check{
 	"agg":        {isFunction, "a function of the form, such as sum, p95 or series_each"},
 	filter:       {isCondition, condition.Forms},
 	"part":       {isCondition, condition.Forms},
+	"period":     matching(`1d|1w|1mo|1y`, "one of 1d, 1w, 1mo, 1y"),
 	"reduce":     matching(`(last|first)(_number)?|mean|min|max`, "a calculation such as last, mean, min or max"),
 	"span":       matching(duration+`|all`, "a duration such as 6h or 30d, or all; for a month, from=-1mo"),
 	"from":       timeCheck,

@@ -12,6 +12,8 @@ interface Query {
   part: string;
   /** For count_distinct: the tags whose values are counted. */
   of: string;
+  /** For a total: 1d, 1w, 1mo or 1y makes it a running total, which starts over with each such period. */
+  period: string;
   /** "avg" if series_each and series_avg average events. Without it they take the last, as for a gauge. */
   events: string;
   filters: string[];
@@ -48,6 +50,8 @@ interface Query {
   /** What a stat shows: "name", "both", or "" for the value. */
   text: string;
   span: string;
+  /** Whether somebody has chosen the span. */
+  hasSpan: boolean;
   from: string;
   to: string;
   window: string;
@@ -75,6 +79,8 @@ interface Query {
   rounding?: { months?: number, span?: number };
   /** Up to when a resolved range has passed. */
   resolvedAt?: number;
+  /** The window that it must share with other queries of its chart. */
+  commonWindow?: string;
   /** Unknown, except in the result of withSpacing. No URL has it. */
   spacing: Spacing;
   /** Likewise for the fields of the form, from which the other languages are translated. */

@@ -12,6 +12,9 @@ const quotients = [
   `${increase}\n/ on () group_left () (sum(${increase}) > 0)`,
 ];
 
+const month = 'aggregate(x[32d], "sum", "group_by=a", "period=1mo", "timezone=Europe/Rome")';
+const ofPeriods = [month, `${month} / 1000`, `sum(${month})`];
+
 test("a condition is read as it was written, also after its group's interval has changed", (t) => {
   const { random, any } = seeded(t);
   for (let i = 0; i < 4000; i++) {
@@ -20,7 +23,7 @@ test("a condition is read as it was written, also after its group's interval has
     let expr = any("x", "(a and b)", "max_over_time((x)[2m:15s])", "x # > 1\n",
       'sum by (a) (count_over_time(x{a="]) > 1"}[5m]))', "sum(sum_over_time(x[1d]))",
       'aggregate(x{a="]) > 1"}[5m], "p99.9", "group_by=a")', 'aggregate(x[1m], "share", "where=a=~\\"b")',
-      'aggregate(x[1h], "count_distinct", "group_by=a,b", "of=c")', ...quotients,
+      'aggregate(x[1h], "count_distinct", "group_by=a,b", "of=c")', ...quotients, ...ofPeriods,
       `sum by (a) ((count_over_time(x[5m])${join}))`);
     if (kind === "samples") {
       expr = any("x", "max", "job:x:max", 'x{a="}[2m]) or \\" > 1"}', "x {a='\"}'}", '{__name__="a.b"}',

@@ -9,10 +9,12 @@ import { analyze } from "../promql/analysis.js";
 import { splitJoins } from "../promql/joins.js";
 import { skeleton } from "../promql/lexer.js";
 import { promptFor, scaleOf } from "../promql/percentage.js";
+import { graceIn, periodIn, periods } from "../promql/periodcall.js";
 import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
 import { el, field, options } from "../widgets/dom.js";
 import { isEventTotal, writeCondition } from "./chartcondition.js";
 import { latenessWarning, offsetOf } from "./lateness.js";
+import { PeriodChoice } from "./periodchoice.js";
 import { operators, summaryOf, updateSummary } from "./rulesummary.js";
 
 /**
@@ -22,6 +24,7 @@ import { operators, summaryOf, updateSummary } from "./rulesummary.js";
  * @typedef {object} Typed
  * @property {string} operator
  * @property {string} threshold
+ * @property {string} [over] the choice between a period and a sliding range
  * @property {import("./rulesummary.js").Summary} summary the last one that was proposed
  * @typedef {object} Outcome
  * @property {string} expr to save
@@ -31,6 +34,16 @@ import { operators, summaryOf, updateSummary } from "./rulesummary.js";
  * @property {number} [offset] in milliseconds, if the expression is written from a chart
  * @typedef {{ interval: number, queryOffset: number }} Schedule of a group, in milliseconds
  */
+
+/** @param {string} expr as it is saved */
+function adviceOnPeriod(expr) {
+  const { noun } = periods[periodIn(expr)];
+  const grace = graceIn(expr);
+  const ending = grace > 0 ?
+    `Each ${noun} has its own alert, which stays for ${duration(grace)} after its end so that late samples count.` :
+    `Without "grace=3m" in aggregate(), the rule misses what happens after the last evaluation of a ${noun}.`;
+  return `Each value covers its ${noun} from the start. ${ending}`;
+}
 
 export class Condition {
   /**
@@ -46,6 +59,7 @@ export class Condition {
     this.mirrors = false;
     this.operator = el("select", { name: "operator" }, options(Object.entries(operators), typed.operator));
     this.threshold = el("input", { name: "threshold", autocomplete: "off", value: typed.threshold });
+    this.choice = chart?.variants && new PeriodChoice(chart.variants);
     this.label = el("span", {}, "Threshold");
     this.advice = el("p");
     this.number = el("p", { class: "soft number" });
@@ -53,7 +67,7 @@ export class Condition {
     this.saved = el("code");
     this.fields = el("fieldset", { disabled: true }, this.advice,
       el("div", { class: "row" }, field("Fire when it is", this.operator), field(this.label, this.threshold)),
-      this.number, this.delay);
+      this.choice?.root, this.number, this.delay);
     this.root = el("div", { class: "threshold" },
       (chart?.warnings ?? []).map((text) => el("p", { class: "alarm" }, text)), this.fields,
       el("details", {}, el("summary", {}, "The expression that is saved"), this.saved));
@@ -61,12 +75,14 @@ export class Condition {
 
   /** @returns {Typed} */
   read() {
-    return { operator: this.operator.value, threshold: this.threshold.value, summary: this.summary };
+    const over = this.choice?.select.value;
+    return { operator: this.operator.value, threshold: this.threshold.value, over, summary: this.summary };
   }
 
   /** @param {string} name of the field that the user has changed */
   noteInput(name) {
     if (["expr", "operator", "threshold"].includes(name)) this.leads = name !== "expr";
+    if (name === "expr") this.choice?.followExpression();
   }
 
   /**
@@ -78,6 +94,7 @@ export class Condition {
    *   warning?: string }>} a recording rule has only a chart's unit
    */
   async apply(readRule, schedule) {
+    this.applyChoice(readRule().expr);
     const typed = readRule().expr;
     const values = this.chartOf(typed) ? splitJoins(typed).plain : typed; // a join is no condition
     const analysis = typed !== "" && "alert" in readRule() ? await analyze(values) : undefined;
@@ -104,13 +121,22 @@ export class Condition {
     return { expr, unit, scale, threshold, warning, lacking: lacks ? promptFor(this.threshold.value, scale) : "" };
   }
 
+  /** @param {string} expr */
+  applyChoice(expr) {
+    if (this.choice === undefined) return;
+    this.choice.root.hidden = this.chartOf(expr) === undefined;
+    const chosen = this.choice.root.hidden ? expr : this.choice.apply(expr, this.operator.value);
+    this.edit("expr", () => chosen);
+  }
+
   /**
    * An expression is the chart's while only its labels, groups and ranges are edited.
    * @param {string} expr
    */
   chartOf(expr) {
     const shape = (/** @type {string} */ text) => skeleton(text.replace(/^(\w+)\s+by\s*\([^()]*\)/, "$1"));
-    return this.chart && shape(expr) === shape(this.chart.expr) ? this.chart : undefined;
+    const own = this.chart ? [this.chart.expr, ...Object.values(this.chart.variants ?? {})] : [];
+    return own.some((text) => shape(text) === shape(expr)) ? this.chart : undefined;
   }
 
   /**
@@ -169,6 +195,7 @@ export class Condition {
     } else if (!Number.isNaN(comparison.threshold)) {
       expr = `${operand} ${comparison.operator} ${comparison.threshold}`;
     }
+    if (asks && periodIn(expr) !== "") return { expr, comparison, isNeeded, offset, advice: adviceOnPeriod(expr) };
     return { expr, comparison, isNeeded, offset, advice: asks ? this.adviceOn(rule.expr, analysis) : undefined };
   }
 
@@ -196,7 +223,7 @@ export class Condition {
       return `A single sample above or below the threshold fires, if it arrives within ${duration(delay)} of its ` +
         `timestamp. The last sample counts for ${duration(hold)}. With Pending for, the rule compares ${lasting}.`;
     }
-    if (this.chart.total === 0 || expr !== this.chart.expr) return "";
+    if (this.chart.total === 0 || expr !== (this.chart.variants?.sliding ?? this.chart.expr)) return "";
     const empty = this.chart.kind === "totals" ? "it is 0 for each group of the last day" : "there is no alert";
     return `Each value is the total of the last ${duration(this.chart.total)}. Without samples in that time, ${empty}.`;
   }

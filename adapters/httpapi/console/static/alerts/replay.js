@@ -2,8 +2,11 @@
 // evaluated it. Times and durations are in milliseconds.
 
 import { request, url } from "../base/api.js";
+import { periodIn, readsEachStep } from "../promql/periodcall.js";
 
 const stepsMax = 45_000; // 30 days of minutes, or 7 days of 15 seconds
+const periodStepsMax = 1500; // a day of minutes; each chunk reads a whole period
+const periodReadsMax = 24; // where each step does
 const chunkSteps = 360; // bounds the time of a query, and with seriesMax its response
 export const seriesMax = 500;
 const pointsMax = 3_000_000; // about 60 MB; older chunks are not read
@@ -29,7 +32,9 @@ const leadOf = (rule, { interval }) => rule.pendingFor + rule.keepFiringFor + in
 
 // stepOf returns the time between the evaluations of a replay.
 export function stepOf(rule, group, { from, to }) {
-  return Math.ceil((to - from + leadOf(rule, group)) / group.interval / stepsMax) * group.interval;
+  const ofPeriod = readsEachStep(rule.expr ?? "") ? periodReadsMax : periodStepsMax;
+  const steps = periodIn(rule.expr ?? "") === "" ? stepsMax : ofPeriod;
+  return Math.ceil((to - from + leadOf(rule, group)) / group.interval / steps) * group.interval;
 }
 
 // evaluations yields { start, result, warnings } for chunks of the evaluations from first to last, the newest first.

@@ -141,9 +141,9 @@ class Editor {
   // showPreview runs the preview if something that it depends on has changed, or if always is set.
   async showPreview(always = false) {
     const rule = this.definition.read();
-    const { operator, threshold } = this.condition.read();
+    const { operator, threshold, over } = this.condition.read();
     const key = JSON.stringify([rule.expr, rule.for, rule.keep_firing_for, rule.labels, this.place.read(), operator,
-      threshold, formatsPercentage(rule.annotations)]);
+      threshold, over, formatsPercentage(rule.annotations)]);
     if (key === this.previewed && !always) return;
     this.previewed = key;
     try {

@@ -4,6 +4,7 @@
 import { units } from "../base/format.js";
 import { unitOfExpression } from "../base/unit.js";
 import { analyzeIfValid } from "../promql/analysis.js";
+import { graceIn, periodIn } from "../promql/periodcall.js";
 import { parseDuration } from "../promql/ruleexpr.js";
 import { announce, dialog, el } from "../widgets/dom.js";
 import { ruleAddress } from "../widgets/rulelinks.js";
@@ -81,6 +82,10 @@ export async function updateOf(stored, timing) {
   const chart = { ...ofSamples ?? old.chart, offset: undefined };
   const comparison = { ...old.comparison, expr: chart.expr };
   const expr = writeCondition(chart, comparison, timing);
+  if (periodIn(expr) !== "") {
+    const notes = ["At the group's interval, the rule can miss the end of a period. Active alerts keep their state."];
+    return graceIn(stored.rule.expr) < graceIn(expr) ? { stored, expr, notes } : undefined;
+  }
   const isCurrent = marked ? old.chart.offset === undefined && !ofSamples : expr.startsWith(`${stored.rule.expr} #`);
   if (isCurrent) return undefined;
   const notes = [];

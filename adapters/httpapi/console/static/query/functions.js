@@ -2,6 +2,8 @@
 // PromQL. The others are aggregations of /aggregate, which take all samples in a window. Links and saved charts hold
 // these names, so a name never changes its meaning.
 
+import { isCalendarPeriod } from "../promql/periodcall.js";
+
 const aggregations = "AGGREGATIONS p50 p90 p95 p99".split(" "); // filled in by the server
 
 // No label may be the name of an aggregation, which promises the result of /aggregate.
@@ -46,6 +48,9 @@ export const isAggregate = (query) => query.mode === "form" && !isAcrossSeries(q
 // isTotal reports whether the form's function adds up what happens in a window.
 export const isTotal = (query) =>
   ["sum", "count", "increase", "delta", "integral", "duration"].includes(functionOf(query));
+
+// isRunning reports whether a query is a total from the start of each calendar period.
+export const isRunning = (query) => isTotal(query) && isCalendarPeriod(query.period);
 
 // isTimeWeighted reports whether the form's function counts each value for as long as it holds.
 export const isTimeWeighted = (query) => ["time_avg", "integral", "duration"].includes(functionOf(query));

@@ -2,8 +2,9 @@
 // What the text of a query says, for each language in which it can be written. The folder sources runs it.
 
 import { metricNames, oneLine } from "../promql/lexer.js";
+import { periods } from "../promql/periodcall.js";
 import { selectorOf, selectorsIn, selectorsInSQL } from "../promql/selector.js";
-import { countsInWindow, isAcrossSeries, isAggregate, labelOf } from "./functions.js";
+import { countsInWindow, isAcrossSeries, isAggregate, isRunning, labelOf } from "./functions.js";
 
 /**
  * @typedef {object} Language
@@ -31,7 +32,9 @@ const form = {
   label: "Form",
   input: "metric",
   usualLines: 20,
-  name({ agg, metric, part, of }) {
+  name(query) {
+    const { agg, metric, part, of } = query;
+    if (isRunning(query)) return `${periods[query.period].noun}-to-date ${agg} of ${metric}`;
     if (agg === "share" && part !== "") return `share of ${metric} with ${part}`;
     if (agg === "count_distinct" && of !== "") return `count_distinct of ${of} in ${metric}`;
     return agg === "series_each" ? metric : `${labelOf(agg)} of ${metric}`;

@@ -1,7 +1,7 @@
 // @ts-check
 // How a chart is drawn: as lines or bars, stacked or not, and with which axis and thresholds.
 
-import { isAdditive, isTotal } from "./functions.js";
+import { isAdditive, isRunning, isTotal } from "./functions.js";
 import { boundariesOf, parseThresholds } from "./thresholds.js";
 
 /** @type {Record<string, { style: string, stack: string }>} the parameters of a chart, by the label of their choice */
@@ -96,7 +96,8 @@ export function drawingOf(chart) {
  * @param {Query[]} after
  */
 export function lookAfterEdit(before, after) {
-  const [wereTotals, areTotals] = [before, after].map((all) => all.length > 0 && all.every(isTotal));
+  const isBar = (/** @type {Query} */ query) => isTotal(query) && !isRunning(query);
+  const [wereTotals, areTotals] = [before, after].map((all) => all.length > 0 && all.every(isBar));
   if (!areTotals) return wereTotals ? looks.lines : {};
   if (wereTotals) return {};
   return after.length === 1 ? looks["stacked bars"] : looks.bars;

@@ -6,7 +6,7 @@ import { milliseconds, units } from "../base/format.js";
 import { preferredZone, zoneName } from "../base/zone.js";
 import { parseFilter } from "../promql/filter.js";
 import { comparisonOf } from "./comparison.js";
-import { functionFor, groupedFunctions } from "./functions.js";
+import { functionFor, groupedFunctions, isRunning } from "./functions.js";
 import { hasWindows, languageOf, languages } from "./languages.js";
 import { isOpen, range } from "./range.js";
 import { unmeasured } from "./spacing.js";
@@ -25,7 +25,7 @@ export const queriesMax = 32;
 // the others are in also. URLs omit these defaults, so changing one would change saved charts.
 const queryDefaults = {
   mode: "form", metric: "", agg: "avg", by: "", hold: "", part: "", of: "", events: "", promql: "", sql: "",
-  unit: "", legend: "",
+  period: "", unit: "", legend: "",
   reduce: "", mappings: "", step: "", scrape: "", mirror: "", unstacked: "", listed: "", // of imported panels
   decimals: "", levels: "", ref: "",
   parameters: "",
@@ -80,6 +80,7 @@ export const hasRange = ({ hasSpan, from, to }) => hasSpan || from !== "" || to 
 // on the samples and on the reader's screen, so the length of the range decides for it.
 export function dependsOnZone(chart) {
   if ([chart.from, chart.to].some(isPeriod) || comparisonOf(chart) !== undefined) return true;
+  if (queries(chart).some(isRunning)) return true;
   if (!queries(chart).some(hasWindows)) return false;
   if (chart.window !== "auto") return widthOf(chart.window) >= 2 * units.h;
   const { from, to } = range(chart);

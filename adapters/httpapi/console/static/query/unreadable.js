@@ -5,6 +5,7 @@
 import { milliseconds } from "../base/format.js";
 import { isZone } from "../base/zone.js";
 import { filterForms, parseFilter } from "../promql/filter.js";
+import { periods } from "../promql/periodcall.js";
 import { comparisons } from "./comparison.js";
 import { languages } from "./languages.js";
 import { chartNames, queryNames } from "./query.js";
@@ -34,6 +35,7 @@ const checks = new Map(Object.entries({
   mode: oneOf(Object.keys(languages)),
   filter: condition,
   part: condition,
+  period: oneOf(Object.keys(periods)),
   reduce: { isValid: isReducer, expected: "a calculation such as last, mean, min or max" },
   span: {
     isValid: (text) => text === "all" || milliseconds(text) > 0,

@@ -1,9 +1,10 @@
 // The window of a query, which is also the step of its chart, and the variables that depend on it.
 
-import { isLocal, monthsIn } from "../base/calendar.js";
+import { isLocal, monthsIn, windowAt } from "../base/calendar.js";
 import { milliseconds, units } from "../base/format.js";
 import { zoneName } from "../base/zone.js";
 import { significant, tokenize } from "../promql/lexer.js";
+import { isRunning } from "./functions.js";
 import { coversRange, followsWindows, hasWindows, languageOf } from "./languages.js";
 import { hasBars } from "./look.js";
 import { elapsedEnd, range } from "./range.js";
@@ -21,6 +22,7 @@ const assumedInterval = units.m; // Prometheus' default scrape interval
 // windowOf returns the window to query: the selected one, or the smallest that gives few enough points and suits the
 // spacing of the samples. PromQL at fixed steps has no months and years.
 export function windowOf(query) {
+  if (isRunning(query)) return windowOfRunningTotal(query);
   const isListed = [...windows, query.step, query.commonWindow].includes(query.window) ||
     (query.window in monthsIn && hasWindows(query));
   if (query.window !== "auto" && (followsWindows(query) || isListed)) return query.window;
@@ -35,6 +37,17 @@ export function windowOf(query) {
   const least = Math.max(needed, (to - from) / pointsMax(query));
   const window = windows.find((w) => milliseconds(w) >= least && fits(milliseconds(w))) ?? windows.at(-1);
   return minimum > milliseconds(window) ? query.step : window;
+}
+
+// windowOfRunningTotal returns a window that divides the periods. The windows before the range are requested too, so
+// they are not many more than the points of a chart.
+function windowOfRunningTotal(query) {
+  const { from, to } = range(query);
+  const starts = [from, to].map((time) => windowAt(time, query.period).start);
+  const finest = query.window === query.commonWindow ? 0 : (to - starts[0]) / (4 * pointsMax(query));
+  const least = Math.min(units.d, Math.max(finest, widthOf(windowOf({ ...query, period: "" }))));
+  const dividesPeriods = (window) => starts.every((start) => windowAt(start, window).start === start);
+  return windows.find((window) => milliseconds(window) >= least && dividesPeriods(window));
 }
 
 // comparesInStep reports whether an expression has no value for a step with only one sample.

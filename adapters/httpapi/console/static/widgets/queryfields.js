@@ -3,9 +3,10 @@
 
 import { unitChoices } from "../base/unit.js";
 import { readFilter } from "../promql/filter.js";
-import { groupedFunctions, isTimeWeighted, newFunction } from "../query/functions.js";
+import { periods } from "../promql/periodcall.js";
+import { groupedFunctions, isTimeWeighted, isTotal, newFunction } from "../query/functions.js";
 import { filterProblem } from "../query/problem.js";
-import { functionFor, functions } from "../query/query.js";
+import { functionFor, functions, hasRange } from "../query/query.js";
 import { reducerOf } from "../query/reduce.js";
 import { complete } from "./complete.js";
 import { el, field, options } from "./dom.js";
@@ -18,6 +19,9 @@ import { holdQuestion, withHolds } from "./hold.js";
  * @typedef {{ target: HTMLInputElement }} Change
  * @typedef {{ suggestions: Suggestions, go: Go, nameOf: (name: string) => string }} Context
  */
+
+const periodChoices =
+  [["", "each window"], ...Object.entries(periods).map(([period, { noun }]) => [period, `the ${noun} so far`])];
 
 /**
  * nameIn numbers the controls of later queries, since names are unique in the page.
@@ -56,8 +60,8 @@ export function queryFields(query, i, { tabs, suggestions, go, remove }) {
  * @param {Context} context
  */
 function formFields(query, { suggestions, go: open, nameOf }) {
-  /** @type {Go} */
-  const go = (next) => open({ ...next, promql: "", sql: "" }); // the editors start from the new query
+  /** @type {Go} the editors start from the new query */
+  const go = (next) => open({ ...next, promql: "", sql: "", period: isTotal(next) ? next.period : "" });
   /** @type {(name: "metric" | "by" | "hold" | "part" | "of", properties: object) => HTMLInputElement} */
   const input = (name, properties) => {
     const onchange = (/** @type {Change} */ { target }) => go({ ...query, [name]: target.value.trim() });
@@ -73,6 +77,9 @@ function formFields(query, { suggestions, go: open, nameOf }) {
   };
   const chooseFunction = (/** @type {Change} */ { target: { value } }) =>
     go({ ...query, ...newFunction(value), by: groupedFunctions.has(value) ? "" : query.by });
+  const choosePeriod = (/** @type {Change} */ { target: { value } }) =>
+    go({ ...query, period: value, from: value === "" || hasRange(query) ? query.from : periods[value].from });
+  const period = el("select", { name: nameOf("period"), onchange: choosePeriod }, options(periodChoices, query.period));
   const metric = input("metric", { placeholder: "metric", onchange: chooseMetric });
   const agg = el("select", { name: nameOf("agg"), onchange: chooseFunction }, options(functions, query.agg));
   const hold = input("hold", { placeholder: "not set" });
@@ -87,6 +94,7 @@ function formFields(query, { suggestions, go: open, nameOf }) {
   return [
     part("metric", "Metric", complete(metric, suggestions.metrics())),
     part("function", "Function", agg),
+    isTotal(query) && part("period", "Total of", period),
     isTimeWeighted(query) && part("hold", "Hold", withHolds(hold)),
     query.agg === "share" && part("where", "Part", complete(condition, ofMetric("filters"))),
     query.agg === "count_distinct" &&

@@ -1,6 +1,9 @@
 // The addresses of the rule list and the rule editor, for links from other pages.
 
 import { url } from "../base/api.js";
+import { zoneName } from "../base/zone.js";
+import { periods } from "../promql/periodcall.js";
+import { calendarPeriodOf } from "../query/chartperiod.js";
 import { address } from "../query/query.js";
 import { isOpen, iso, range } from "../query/range.js";
 import { rangeVariables } from "../query/windows.js";
@@ -21,9 +24,13 @@ export function chartRuleAddress(query) {
 
 // timeOf returns the time range of a query, as far as a rule depends on it.
 function timeOf(query) {
+  const period = calendarPeriodOf(query);
+  if (period !== "" && !query.promql.match(rangeVariables)) {
+    return { span: "", from: query.view === "" ? "" : periods[period].from, to: "", zone: zoneName() };
+  }
   if (!query.promql.match(rangeVariables)) return { span: "", from: "", to: "" };
   const { from, to } = range(query);
-  return isOpen(query) ? { from: iso(from), to: iso(to) } : {};
+  return isOpen(query) ? { from: iso(from), to: iso(to) } : { zone: period === "" ? query.zone : zoneName() };
 }
 
 // ruleAddress returns the address of a rule. file, group and name are as in /api/v1/rules. Rules of a group may share a
