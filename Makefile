@@ -177,8 +177,8 @@ bench-everyday: build $(PEER) bin/prometheus ## 0, 5 and 50 scraped hosts, besid
 bench-sql: build ## the same SQL in PostgreSQL (apt install postgresql)
 	$(BENCHMARK) ./tests/bench/tsbs -bench Statements $(BINARY)
 
-bench-events: build $(PEER) ## shares and distinct counts, events with IDs beside PostgreSQL, and a year of meters
-	$(MEASURE) -shapes shares,shuffled -series 10000000 -rounds 3 $(BENCH)
+bench-events: build $(PEER) ## shares, distinct counts, monthly totals, events with IDs beside PostgreSQL, and a year of meters
+	$(MEASURE) -shapes shares,periods,shuffled -series 10000000 -rounds 3 $(BENCH)
 	$(BENCHMARK) ./tests/postgres -bench Events $(BINARY)
 	$(BENCHMARK) ./tests/e2e -bench Meters $(BINARY)
 

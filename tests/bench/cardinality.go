@@ -33,6 +33,7 @@ var cardinalityShapes = []struct {
 	{"shares", measureShares},
 	{"ended-hosts", measureEndedHosts},
 	{"archived-counters", measureArchivedCounters},
+	{"periods", measurePeriods},
 	{"pressure", measurePressure},
 	{"soak", measureSoak},
 }

@@ -117,8 +117,8 @@ func main() {
 	flag.StringVar(&o.dashboards, "dashboards", "",
 		"the shape month runs the queries of these Grafana dashboards, such as 'dir/*.json', over data made for them")
 	flag.StringVar(&o.memory, "memory", "", "run each system in a container with this much memory, such as 512m")
-	flag.Func("series", "series of the shapes series, restart and churn, or events of the shapes events and shares, "+
-		"as a comma list (default 100000)",
+	flag.Func("series", "series of the shapes series, restart and churn, or events of the shapes events, shares "+
+		"and periods, as a comma list (default 100000)",
 		func(text string) (err error) {
 			o.sizes, err = parseSizes(text)
 			return err
