@@ -24,7 +24,7 @@ func TestTheDemo(t *testing.T) {
 	})
 	u.run("its dashboard has values, and equal totals", func(_ *testing.T, u *user) {
 		u.click("Demo")
-		u.await(panelsLoaded + " && document.querySelectorAll('.panel:not(.empty)').length === 10")
+		u.await(panelsLoaded + " && document.querySelectorAll('.panel:not(.empty)').length === 11")
 		u.wantText("document.querySelectorAll('.panel .problem').length", "0")
 		u.wantText("document.querySelector('.as-stat dd').textContent === "+
 			"document.querySelector('.figure-list td:last-child').textContent", "true")
