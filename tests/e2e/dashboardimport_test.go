@@ -100,7 +100,7 @@ func TestDemoDashboard(t *testing.T) {
 	f(writer, "demo", "", "/ui/#/explore?")
 	f(node.Token, "demo", "", p.URL+"/ui/#/dashboards?name=Demo")
 	exported := f(node.Token, "dashboards export Demo --readable", "", "Requests")
-	f(node.Token, "dashboards import -", exported, "10 of 10 panels\n  http") // without notes
+	f(node.Token, "dashboards import -", exported, "11 of 11 panels\n  http") // without notes
 	f(node.Token, "demo --remove", "", `So is the dashboard "Demo"`)
 	f(node.Token, "dashboards import -", strings.Replace(exported, "Requests", "Mine", 1), "Imported")
 	f(node.Token, "demo", "", "stays as it is")
