@@ -153,8 +153,8 @@ func TestAlertsOnCalendarPeriods(t *testing.T) {
 		`aggregate(dated[2d], "count", "group_by=host", "period=1d", "timezone=Europe/Rome", "grace=3602m")`)
 
 	u.visit("#/explore?metric=calls&agg=sum&by=host&style=bars&zone=Europe/Rome")
-	u.await("document.querySelector('select[name=period]') !== null")
-	u.choose("period", "1mo")
+	u.await("document.querySelector('select[name=total]') !== null")
+	u.choose("total", "1mo")
 	u.await("location.hash.includes('from=now') && !location.hash.includes('bars')")
 	f(sum+"period=1mo", "> 5000", month)
 	u.see("Would not have fired")

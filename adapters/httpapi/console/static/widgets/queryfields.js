@@ -79,7 +79,7 @@ function formFields(query, { suggestions, go: open, nameOf }) {
     go({ ...query, ...newFunction(value), by: groupedFunctions.has(value) ? "" : query.by });
   const choosePeriod = (/** @type {Change} */ { target: { value } }) =>
     go({ ...query, period: value, from: value === "" || hasRange(query) ? query.from : periods[value].from });
-  const period = el("select", { name: nameOf("period"), onchange: choosePeriod }, options(periodChoices, query.period));
+  const period = el("select", { name: nameOf("total"), onchange: choosePeriod }, options(periodChoices, query.period));
   const metric = input("metric", { placeholder: "metric", onchange: chooseMetric });
   const agg = el("select", { name: nameOf("agg"), onchange: chooseFunction }, options(functions, query.agg));
   const hold = input("hold", { placeholder: "not set" });
