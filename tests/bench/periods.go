@@ -6,16 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/raftmetrics/raftmetrics/tests/bench/analysis"
 	"github.com/raftmetrics/raftmetrics/tests/support/node"
 )
 
-// chartLines is the number of lines that the console's form requests.
-const chartLines = 20
+const (
+	// chartLines is the number of lines that the console's form requests.
+	chartLines = 20
+	// callDays is the time that analysis.Calls covers.
+	callDays = 30
+)
 
 // periodQuery is a request about last month's calls, with the sum of the values of its result.
 type periodQuery struct {
@@ -32,69 +39,81 @@ func measurePeriods(ctx context.Context, o options, folder string, out io.Writer
 		start = start.AddDate(0, -1, 0)
 	}
 	for _, count := range o.sizes {
-		c := calls{count: count, start: start}
-		if err := c.measurePeriod(ctx, o, filepath.Join(folder, fmt.Sprint("periods", count)), out); err != nil {
-			return fmt.Errorf("%d events: %w", count, err)
+		data := analysis.Calls(count, start.AddDate(0, 0, callDays+1)) // They end a day before that date.
+		if err := measurePeriod(ctx, o, data, filepath.Join(folder, fmt.Sprint("periods", count)), out); err != nil {
+			return fmt.Errorf("%s: %w", data.Name, err)
 		}
 	}
 	return nil
 }
 
-func (c calls) measurePeriod(ctx context.Context, o options, folder string, out io.Writer) (err error) {
+func measurePeriod(ctx context.Context, o options, data analysis.Dataset, folder string, out io.Writer) (err error) {
 	s, err := startNode(ctx, o, folder)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.stop()) }()
-	if err := c.load(ctx, s); err != nil {
+	if _, err := (&analysisTrial{data: data}).loadInto(ctx, s, ""); err != nil {
+		return err
+	}
+	if err := s.settle(ctx); err != nil {
 		return err
 	}
 	client := node.NewClient(s.urls[0], 1).WithTimeout(settleDurationMax)
 	defer client.Close()
-	queries := c.periodQueries()
+	queries := periodQueries(data)
 	times := make([][]time.Duration, len(queries))
 	for range o.rounds {
 		for i, q := range queries {
-			used, err := shareQuery{want: q.want}.round(ctx, shareRunner{
-				cpu: s.cpu, run: func(ctx context.Context, _ shareQuery) (float64, error) { return q.run(ctx, client) },
-			})
-			if err != nil {
-				return fmt.Errorf("%s: %w", q.name, err)
+			before := s.cpu()
+			got, err := q.run(ctx, client)
+			if err != nil || got != q.want {
+				return errors.Join(err, fmt.Errorf("%s: the values add up to %v, want %v", q.name, got, q.want))
 			}
-			times[i] = append(times[i], used)
+			times[i] = append(times[i], s.cpu()-before)
 		}
 	}
 	median := func(i int) float64 { return slices.Sorted(slices.Values(times[i]))[o.rounds/2].Seconds() }
 	for i, q := range queries {
-		_, errPrint := fmt.Fprintf(out,
-			"%9d events  %-18s %7.1f CPU-ms, %.2f of /aggregate, %.2f %% of a core each minute\n",
-			c.count, q.name, 1000*median(i), median(i)/median(0), 100*median(i)/time.Minute.Seconds())
+		_, errPrint := fmt.Fprintf(out, "%s  %-18s %7.1f CPU-ms, %.2f of /aggregate, %.2f %% of a core each minute\n",
+			data.Name, q.name, 1000*median(i), median(i)/median(0), 100*median(i)/time.Minute.Seconds())
 		err = errors.Join(err, errPrint)
 	}
 	return err
 }
 
-// periodQueries returns the console's requests. The rule's quota is exceeded by the customers of the chart.
-func (c calls) periodQueries() []periodQuery {
-	totals := make([]float64, shareCustomers)
-	for i := range c.count {
-		one := c.at(i)
-		totals[one.customer] += float64(one.latency)
+// totalsOfCustomers returns the sum of each customer's calls, in ascending order.
+func totalsOfCustomers(data analysis.Dataset) []float64 {
+	totals := map[string]float64{}
+	var line []byte
+	for i := range data.Samples {
+		line = data.AppendLine(line[:0], i)
+		customer, rest, _ := strings.Cut(string(line), ",endpoint=")
+		_, rest, _ = strings.Cut(rest, " value=")
+		text, _, _ := strings.Cut(rest, " ")
+		value, _ := strconv.ParseFloat(text, 64) // 0 fails the check
+		totals[customer] += value
 	}
-	slices.Sort(totals)
+	return slices.Sorted(maps.Values(totals))
+}
+
+// periodQueries returns the console's requests. The rule's quota is exceeded by the customers of the chart.
+func periodQueries(data analysis.Dataset) []periodQuery {
+	totals := totalsOfCustomers(data)
 	var all, top float64
 	for i, total := range totals {
 		all += total
-		if i >= shareCustomers-chartLines {
+		if i >= len(totals)-chartLines {
 			top += total
 		}
 	}
+	start := data.End.AddDate(0, 0, -callDays)
 	const call = `aggregate(calls[32d], "sum", "group_by=customer", "period=1mo"`
-	rule := fmt.Sprintf(`%s, "grace=3m") > %.0f`, call, totals[shareCustomers-chartLines-1])
-	last := c.end().Add(-time.Millisecond).Format(time.RFC3339Nano)
-	month := []string{"metric", "calls", "group_by", "customer", "from", c.start.Format(time.DateOnly), "to", last}
+	rule := fmt.Sprintf(`%s, "grace=3m") > %.0f`, call, totals[max(0, len(totals)-chartLines-1)])
+	last := data.End.Add(-time.Millisecond).Format(time.RFC3339Nano)
+	month := []string{"metric", "calls", "group_by", "customer", "from", start.Format(time.DateOnly), "to", last}
 	chart := []string{"agg", "sum,count", "top", strconv.Itoa(chartLines), "window", "2h", "fill", "null"}
-	first := c.start.Add(2*time.Hour - time.Millisecond).Format(time.RFC3339Nano)
+	first := start.Add(2*time.Hour - time.Millisecond).Format(time.RFC3339Nano)
 	return []periodQuery{
 		{"/aggregate", "/aggregate", slices.Concat(month, []string{"agg", "sum"}), all},
 		{"rule", "/api/v1/query", []string{"query", rule, "time", last}, top},
@@ -107,8 +126,12 @@ func (c calls) periodQueries() []periodQuery {
 
 // run returns the total of the sums of /aggregate, or of the last values of PromQL.
 func (q periodQuery) run(ctx context.Context, client *node.Client) (total float64, err error) {
+	type group struct {
+		Aggregations map[string]float64
+		Windows      []group
+	}
 	var response struct {
-		Groups []aggregateTree
+		Groups []group
 		Data   struct {
 			Result []struct {
 				Value  [2]json.Number
@@ -117,8 +140,8 @@ func (q periodQuery) run(ctx context.Context, client *node.Client) (total float6
 		}
 	}
 	err = client.Get(ctx, q.path, &response, q.parameters...)
-	for _, group := range response.Groups {
-		for _, part := range append(group.Windows, group) {
+	for _, g := range response.Groups {
+		for _, part := range append(g.Windows, g) {
 			total += part.Aggregations["sum"]
 		}
 	}
