@@ -1,6 +1,7 @@
 package duck
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/raftmetrics/raftmetrics/adapters/sql/wire"
@@ -84,7 +85,11 @@ func (s *scan) nextPage() error {
 	if m.number == 0 {
 		m.number = int(s.link.scans.Add(1))
 	}
-	page, err := s.link.do(wire.Request{Page: &wire.Page{Scan: m.number, Select: m.reads[0]}})
+	request := &wire.Page{Scan: m.number, Select: m.reads[0]}
+	if m.bytes > s.keptBytesMax { // Other scans of kept pages may need other tags.
+		request.NeededTags, request.MayMerge = s.neededTags()
+	}
+	page, err := s.link.do(wire.Request{Page: request})
 	if err != nil {
 		m.reads, m.number = nil, 0
 		return err
@@ -110,6 +115,22 @@ func (s *scan) nextPage() error {
 		s.table.held.Store(&m.kept)
 	}
 	return nil
+}
+
+// neededTags returns the keys of the tags among the output columns. mayMerge is true if the scan needs neither all tags
+// nor event IDs.
+func (s *scan) neededTags() (keys []string, mayMerge bool) {
+	for i, c := range s.table.columns {
+		switch {
+		case c == idColumn:
+			return nil, false
+		case c.tag != "" && slices.Contains(s.columns, i):
+			keys = append(keys, c.tag)
+		case c.tag != "":
+			mayMerge = true
+		}
+	}
+	return keys, mayMerge
 }
 
 // close ends a scan that the statement did not need to finish, as with LIMIT.

@@ -169,9 +169,17 @@ func (c *session) sendPage(ctx context.Context, page wire.Page) (more bool, err 
 			return false, err
 		}
 	}
+	merges := page.MayMerge && len(page.NeededTags) <= metric.TagsMax
+	short := shortSeries{keys: page.NeededTags, places: map[string]int{}}
 	more, err = c.scans[page.Scan].Next(ctx, func(s *rawdata.Series) error {
+		if merges && short.take(s) {
+			return nil
+		}
 		return c.send(&wire.Series{Tags: flatten(s.Series.Tags().All()), Columns: s.Columns})
 	})
+	if err == nil {
+		err = short.each(c.send)
+	}
 	if !more {
 		c.closeScan(page.Scan)
 	}

@@ -118,6 +118,10 @@ type Match struct {
 type Page struct {
 	Scan   int // from 1
 	Select Select
+	// MayMerge lets series be merged if they agree in the tags with the keys NeededTags. They then lack other tags, and
+	// their event IDs cannot be read.
+	MayMerge   bool
+	NeededTags []string
 }
 
 // Aggregate requests a series for each group, with a row for each window that has samples. The time of a row is the
