@@ -1,12 +1,14 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { unitOf } from "../../../adapters/httpapi/console/static/base/unit.js";
 import { detachChart } from "../../../adapters/httpapi/console/static/dashboards/allvalues.js";
 import { all, valuesOf } from "../../../adapters/httpapi/console/static/dashboards/choices.js";
 import { fillChart } from "../../../adapters/httpapi/console/static/query/fillchart.js";
 import { address, read } from "../../../adapters/httpapi/console/static/query/query.js";
 import { textOf, tokenizeSQL } from "../../../adapters/httpapi/console/static/query/sqllexer.js";
 import { requestOf } from "../../../adapters/httpapi/console/static/query/sqlvariables.js";
+import { translation } from "../../../adapters/httpapi/console/static/query/translate.js";
 import { seeded } from "./random.mjs";
 
 const asIs = (text) => text;
@@ -55,6 +57,30 @@ test("All drops only a filter that is exactly tag=$variable", () => {
   const chart = fillChart(read("agg=share&part=c=$c&filter=c=$c&filter=c=~.%2B&filter=d=x$c&filter=e=~$c&filter=f=$f"),
     new Map([["c", []]]));
   assert.deepEqual([chart.part, ...chart.filters], ["c=~.+", "c=~.+", "d=~x.+", "e=~.+", "f=$f"]);
+});
+
+test("the form behind PromQL or SQL leaves its dashboard with the chosen values", () => {
+  const f = (filter, c, ...want) => {
+    for (const text of ["mode=sql&sql=SELECT 1", "mode=promql&promql=m"]) {
+      const { metric, filters } = detachChart(read(`${text}&metric=m&filter=${filter}`), new Map([["c", c]]));
+      assert.deepEqual([metric, ...filters], want);
+    }
+  };
+  f("c=$c", ["a"], "m", "c=a");
+  f("c=$c", [], "m");
+  f("c!=$c", ["a", "b"], "");
+});
+
+test("a share stays a percentage in PromQL and SQL, until an edit computes another number", () => {
+  for (const mode of ["promql", "sql"]) {
+    for (const form of ["agg=share&part=d=~(x|y)&view=stat", "agg=share&part=d=x&by=c", "agg=share_of_sum&by=c"]) {
+      const query = { ...read(`metric=m&filter=c=$c&${form}`), variables: ["c"] };
+      const text = translation(query, mode);
+      const unitOfText = (edited) => unitOf(fillChart({ ...query, mode, [mode]: edited }, new Map([["c", ["a"]]])));
+      assert.equal(unitOfText(text), "ratio", text);
+      assert.equal(unitOfText(mode === "sql" ? text.replace("share", "100 * share") : `${text} * sum(m)`), "number");
+    }
+  }
 });
 
 test("what would give a wrong number is rejected with the right spelling", () => {

@@ -104,9 +104,16 @@ export function unitOfName(name) {
   return base === metric ? unit : difference(unit);
 }
 
+// The form's share in PromQL and in SQL. An edit that computes another number no longer matches.
+const translatedShares = {
+  promql: /^(?=.*\], "share\w*")aggregate\((?:"(?:[^"\\]|\\.)*"|[^"()])*\)$/,
+  sql: /^SELECT (?:\$bucket AS start, )?(?:(?:\w+|"[^"]+"), )*(share\w*)\nFROM aggregate\('[^']+', agg := '\1'/,
+};
+
 // unitOf returns the unit of a query's values: the chosen one, or what the names say.
 export function unitOf(query, analysis) {
   if (writerOf(query.unit) !== undefined) return query.unit;
+  if (translatedShares[query.mode]?.test(query[query.mode])) return "ratio";
   if (query.mode !== "form") return unitOfExpression(analysis);
   if (query.agg.startsWith("share")) return "ratio";
   if (query.agg.includes("count")) return "number";

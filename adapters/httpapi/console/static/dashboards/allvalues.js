@@ -5,7 +5,7 @@
 import { enclosing } from "../promql/joins.js";
 import { significant, tokenize } from "../promql/lexer.js";
 import { quoteLabel } from "../promql/selector.js";
-import { fillChart } from "../query/fillchart.js";
+import { fillChart, fillForm } from "../query/fillchart.js";
 import { queries, together } from "../query/query.js";
 import { fillPlain, isAll, namesIn, withoutAll } from "../query/variables.js";
 
@@ -28,8 +28,24 @@ export function detachChart(chart, chosen) {
     const promql = resolveAll(query.promql, chosen);
     const names = [...new Set(namesIn([promql, ...withoutAll(query.filters, chosen), query.part].join("\n")))];
     const listed = names.filter((name) => chosen.get(name)?.allOf).map((name) => `$${name}`);
-    return { ...query, promql, listed: listed.join(", ") || query.listed };
+    return { ...detachHiddenForm(query, chosen), promql, listed: listed.join(", ") || query.listed };
   })), chosen);
+}
+
+/**
+ * detachHiddenForm fills the form behind PromQL or SQL, since Explore would take its variables for text. A form that
+ * cannot express the chosen values is emptied.
+ * @param {Query} query
+ * @param {Chosen} chosen
+ * @returns {Query}
+ */
+function detachHiddenForm(query, chosen) {
+  if (query.mode === "form") return query;
+  try {
+    return fillForm(query, chosen);
+  } catch {
+    return { ...query, metric: "", filters: [], part: "" };
+  }
 }
 
 /**

@@ -19,9 +19,19 @@ export function fillChart(chart, chosen) {
       return { ...query, promql: fillPromQL(query.promql, chosen), legend, step, scrape };
     }
     if (query.mode === "sql") return { ...query, ...fillSQL(query, chosen) };
-    const part = parseFilter(query.part) === null ? query.part : fillFilter(query.part, chosen);
-    return { ...query, part, filters: fillFilters(query.filters, chosen) };
+    return fillForm(query, chosen);
   }));
+}
+
+/**
+ * fillForm returns a query with the chosen values in the conditions of its form.
+ * @param {Query} query
+ * @param {Chosen} chosen
+ * @returns {Query}
+ */
+export function fillForm(query, chosen) {
+  const part = parseFilter(query.part) === null ? query.part : fillFilter(query.part, chosen);
+  return { ...query, part, filters: fillFilters(query.filters, chosen) };
 }
 
 /**
