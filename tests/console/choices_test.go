@@ -49,6 +49,18 @@ func TestVariablesSelectTheSameInEachLanguage(t *testing.T) {
 	u.ruleRequest(http.MethodPost, "/metrics", u.asJSON(samples))
 	u.run("numbers", func(_ *testing.T, u *user) { numbersOfChoices(u, sales, end) })
 	u.run("the editor, and undoing", func(_ *testing.T, u *user) { editingWithVariables(u, p) })
+	u.run("on a phone", func(_ *testing.T, u *user) { choosingOnAPhone(u, p) })
+}
+
+func choosingOnAPhone(u *user, p *node.Process) {
+	u.putDashboard(p, "Phone", `[{"name":"country","label":"country"}]`,
+		savedChart{"Countries", "metric=sales&agg=count&by=country&view=table&span=1d&filter=country=$country"},
+		savedChart{"Nobody", "metric=sales&agg=count&by=country&view=stat&bar=ranking&span=1d&filter=country=Peru"})
+	u.must(u.page.Look(390, 844, false))
+	u.visit("#/dashboards?name=Phone")
+	u.see("without country", "No data")
+	u.await(`document.querySelector('[name=var-country]').offsetWidth >= 120`)
+	u.await(`getComputedStyle(document.querySelector('.as-stat.empty .notes')).borderStyle === 'dashed'`)
 }
 
 func (u *user) asJSON(value any) string {

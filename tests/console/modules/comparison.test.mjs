@@ -104,6 +104,8 @@ test("a rule has no comparison", () => {
 test("a change is in percent only where that has a meaning", () => {
   const f = (before, value, unit, want) => assert.equal(changeText({ value, unit, earlier: { value: before } }), want);
   f(200, 225, "number", "+12.5 %");
+  f(1277, 1287, "number", "+0.8 %");
+  f(10000, 10002, "number", "+0.02 %");
   f(200, 0, "bytes", "−100 %");
   f(0, 2048, "bytes", "+2 KiB");
   f(-5, -2, "number", "+3");

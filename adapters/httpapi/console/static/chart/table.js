@@ -21,7 +21,8 @@ export function instantTable(rows, { queries, state }) {
   const chosen = parseColumns(queries[0].columns);
   const { labels, shared } = splitLabels(records, chosen);
   const columns = arranged(chosen, { labels, refs: queries.map(({ ref }) => ref) });
-  const fieldOf = (column) => (column.query === undefined ? labelField(column) : valueField(column.query, headings));
+  const fieldOf = (column) => (column.query === undefined ?
+    labelField(column, { isOnlyLabel: labels.length === 1 }) : valueField(column.query, headings));
   if (!isRanked(rows)) records.sort(byLabels(columns.flatMap(({ label }) => label ?? [])));
   const sorting = chosen.find(({ sort }) => sort !== undefined);
   if (sorting !== undefined) { // also by a hidden column
@@ -82,9 +83,10 @@ function splitLabels(records, columns) {
   return { labels, shared: Object.fromEntries(shared) };
 }
 
-function labelField({ label, title = label === "__name__" ? "Metric" : label, mappings = {} }) {
+// labelField names a row that lacks the only label as a legend does.
+function labelField({ label, title = label === "__name__" ? "Metric" : label, mappings = {} }, { isOnlyLabel } = {}) {
   const key = ({ labels }) => labels.get(label);
-  const show = (record) => mappings[key(record)]?.text ?? key(record);
+  const show = (record) => mappings[key(record)]?.text ?? (key(record) || (isOnlyLabel ? `without ${label}` : ""));
   const level = (record) => mappings[key(record)]?.level;
   return { id: `label ${label}`, title, numeric: false, key, show, level, plain: key };
 }

@@ -42,12 +42,18 @@ export function changeText({ value, earlier, unit, text, decimals }) {
   if (size <= 1e-12 * Math.abs(before)) return "unchanged"; // but for rounding
   const sign = value > before ? "+" : "−";
   const whole = wholeOf(unit);
-  if (whole !== undefined) return `${sign}${percentText(size / whole)} points`;
+  if (whole !== undefined) return `${sign}${pointsText(size / whole)} points`;
   return sign + (before > 0 ? `${percentText(size / before)} %` : valueText({ value: size, unit, decimals }));
 }
 
 /** @param {number} ratio */
-const percentText = (ratio) => grouped(Number((100 * ratio).toFixed(ratio < 0.01 ? 3 : 1)));
+const pointsText = (ratio) => grouped(Number((100 * ratio).toFixed(ratio < 0.01 ? 3 : 1)));
+
+/**
+ * percentText has one decimal, unless that would hide the change.
+ * @param {number} ratio
+ */
+const percentText = (ratio) => (ratio < 0.001 ? pointsText(ratio) : grouped(Number((100 * ratio).toFixed(1))));
 
 /**
  * headingOf names the column of a line in a table of times. It says which period the values have, if that is not the
