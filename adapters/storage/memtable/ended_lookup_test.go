@@ -279,3 +279,30 @@ func TestBatchesOfCachedSeriesNeedNoScan(t *testing.T) {
 		t.Errorf("%d series after %d scans, want 100 in batches after 2", series, pods.scans)
 	}
 }
+
+// countingBudget adds up what it is charged.
+type countingBudget struct{ bytes int64 }
+
+func (b *countingBudget) Take(bytes int64) error {
+	b.bytes += bytes
+	return nil
+}
+
+// The panels of a dashboard share one lookup, so each must not be charged as if it had a copy.
+func TestCachedSeriesAreChargedOnlyForTheirIDs(t *testing.T) {
+	const series, bytesPerSeriesMax = 100, 16
+	pods := newHourlyPods(t, series)
+	pods.keysFor(t, 0, series)
+	pods.keysFor(t, 0, series)
+	var budget countingBudget
+	q := mustQuery(t, aggregate.QuerySpec{Metric: mustName(t, "m"), Range: calendar.Between(0, series*hourMicros)})
+	q = q.WithMemoryBudget(&budget)
+	v, err := pods.table.View(t.Context(), q, memtable.Needs{Cache: pods, EvictedBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(v.Selected()) != series || budget.bytes <= 0 || budget.bytes > series*bytesPerSeriesMax {
+		t.Errorf("%d series are charged %d bytes, want %d series and 1 to %d bytes for each",
+			len(v.Selected()), budget.bytes, series, bytesPerSeriesMax)
+	}
+}
