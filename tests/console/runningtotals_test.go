@@ -130,6 +130,12 @@ func TestAlertsOnCalendarPeriods(t *testing.T) {
 	loadLines(t, p, lines.String())
 	u := open(t, p.URL)
 	u.writeDated("dated", func(int) []int { return []int{100, 200} })
+	u.writeDated("invoices", func(age int) []int {
+		if age%20 != 1 {
+			return nil
+		}
+		return []int{100}
+	})
 	f := func(chart, condition, want string) {
 		t.Helper()
 		if got := u.expressionOfAlert(chart+"&zone=Europe/Rome", condition); !strings.HasPrefix(got, want) {
@@ -151,6 +157,19 @@ func TestAlertsOnCalendarPeriods(t *testing.T) {
 	f("metric=calls&agg=p95&window=1d", "> 5000", `aggregate(calls[1d], "p95", "group_by=host") >`)
 	f("metric=dated&agg=count&window=1d&span=30d", "> 5",
 		`aggregate(dated[2d], "count", "group_by=host", "period=1d", "timezone=Europe/Rome", "grace=3602m")`)
+	f("metric=invoices&agg=sum&window=1mo&span=30d", "> 5",
+		`aggregate(invoices[32d], "sum", "group_by=host", "period=1mo", "timezone=Europe/Rome", "grace=3602m")`)
+	ofLatest := u.expressionOfAlert("metric=calls&agg=last&view=stat&from=now/M", "< 5")
+	if strings.Contains(ofLatest, "period") {
+		t.Errorf("the latest value has the rule %s, which pages again in each month", ofLatest)
+	}
+
+	f(sum+"window=1mo&span=30d", "> 5000", month)
+	const cycle = `aggregate(calls[32d], "sum", "group_by=host", "period=1mo", "timezone=Europe/Rome", ` +
+		`"window_offset=14d"`
+	u.write("[name=expr]", cycle+")")
+	u.await(fmt.Sprintf("document.querySelector('.threshold code').textContent.startsWith(%q)",
+		cycle+`, "grace=3m") > 5000`))
 
 	u.visit("#/explore?metric=calls&agg=sum&by=host&style=bars&zone=Europe/Rome")
 	u.await("document.querySelector('select[name=total]') !== null")

@@ -9,7 +9,7 @@ import { analyze } from "../promql/analysis.js";
 import { splitJoins } from "../promql/joins.js";
 import { skeleton } from "../promql/lexer.js";
 import { promptFor, scaleOf } from "../promql/percentage.js";
-import { graceIn, periodIn, periods } from "../promql/periodcall.js";
+import { graceIn, periodIn, periods, withoutCalendar } from "../promql/periodcall.js";
 import { operandOf, parseDuration, withComparison } from "../promql/ruleexpr.js";
 import { el, field, options } from "../widgets/dom.js";
 import { isEventTotal, writeCondition } from "./chartcondition.js";
@@ -130,11 +130,12 @@ export class Condition {
   }
 
   /**
-   * An expression is the chart's while only its labels, groups and ranges are edited.
+   * An expression is the chart's while only its labels, groups, ranges, time zone and billing cycle are edited.
    * @param {string} expr
    */
   chartOf(expr) {
-    const shape = (/** @type {string} */ text) => skeleton(text.replace(/^(\w+)\s+by\s*\([^()]*\)/, "$1"));
+    const shape = (/** @type {string} */ text) =>
+      skeleton(withoutCalendar(text).replace(/^(\w+)\s+by\s*\([^()]*\)/, "$1"));
     const own = this.chart ? [this.chart.expr, ...Object.values(this.chart.variants ?? {})] : [];
     return own.some((text) => shape(text) === shape(expr)) ? this.chart : undefined;
   }

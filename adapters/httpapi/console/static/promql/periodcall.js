@@ -48,6 +48,12 @@ export const graceIn = (expr) => parseDuration(/,\s*["'`]grace=(\w+)/.exec(expr)
 export const withoutGrace = (expr) => expr.replace(/, "grace=\w+"/g, "");
 
 /**
+ * withoutCalendar removes the arguments that say when the periods of an expression begin.
+ * @param {string} expr
+ */
+export const withoutCalendar = (expr) => expr.replace(/, "(?:timezone|window_offset)=[^"]*"/g, "");
+
+/**
  * readsEachStep reports whether a range query of an expression reads a whole period for each of its steps.
  * @param {string} expr
  */

@@ -4,7 +4,7 @@
 import { windowAt } from "../base/calendar.js";
 import { roundingOf } from "../base/calendartime.js";
 import { isCalendarPeriod, periods } from "../promql/periodcall.js";
-import { isAggregate, isRunning } from "./functions.js";
+import { functionOf, isAggregate, isRunning } from "./functions.js";
 import { hasWindows } from "./languages.js";
 import { range, roundingOfStart } from "./range.js";
 import { reducerOf } from "./reduce.js";
@@ -21,6 +21,7 @@ export function calendarPeriodOf(query) {
   if (isRunning(query)) return query.period;
   const takesWindows = isAggregate(query) || (query.mode === "promql" && hasWindows(query));
   if (query.view === "") return takesWindows && isCalendarPeriod(query.window) ? query.window : "";
+  if (functionOf(query) === "last") return ""; // the latest value is the same in any range, and outlasts a period
   const takesRange = takesWindows || (query.mode === "promql" && query.promql.search(everyWholeRange) >= 0);
   return takesRange && !reducerOf(query) ? periodOfRange(query) : "";
 }
