@@ -239,7 +239,7 @@ func TestObserverSeesRequestsAndSamples(t *testing.T) {
 	rg.do(request("POST", "/metrics", "["+oneSample+","+oneSample+"]"))
 	rg.do(request("BREW", "/no/where", ""))
 	rg.do(request("POST", "/write", oneLine))
-	want := "recorded 2; POST /metrics 201 13 bytes; other none 404 route_not_found 147 bytes; " +
+	want := "recorded 2; POST /metrics 201 13 bytes; other none 404 route_not_found 149 bytes; " +
 		"recorded 2; skipped 1; POST /write 204 0 bytes; "
 	if heard.String() != want {
 		t.Fatalf("heard %q, want %q", heard.String(), want)

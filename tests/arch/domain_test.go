@@ -21,6 +21,7 @@ func TestDomainNamesNoOptionOrRoute(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, line := range strings.Split(string(source), "\n") {
+				line = strings.ReplaceAll(line, `"ALERTS_FOR_STATE"`, "") // That is a metric of Prometheus.
 				if found := optionOrRoute.FindString(line); found != "" {
 					t.Errorf("%s/%s:%d: the domain names %q; let an adapter do so", p.rel(), name, i+1, found)
 				}
