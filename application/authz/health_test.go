@@ -40,11 +40,11 @@ func TestReadersOfSomeSeriesGetOnlyTheirProblems(t *testing.T) {
 			Problems: []inbound.Problem{{Code: "under_replicated"}, problem},
 		})
 		health := authz.NewHealth(next).Health(inbound.WithPermission(t.Context(), p))
-		got := fmt.Sprint(health.Status, " ", health.UnderReplicated)
+		words := []string{fmt.Sprint(health.Status, " ", health.UnderReplicated)}
 		for _, kept := range health.Problems {
-			got += " " + kept.Code
+			words = append(words, kept.Code)
 		}
-		if got != want {
+		if got := strings.Join(words, " "); got != want {
 			t.Errorf("%+v for %v: %s, want %s", problem, p.Reads, got, want)
 		}
 	}

@@ -15,7 +15,7 @@ type Period struct {
 }
 
 // periodDaysMax has the periods, with the most days that each can have.
-var periodDaysMax = map[string]time.Duration{"1d": 1, "1w": 7, "1mo": 31, "1y": 366}
+var periodDaysMax = map[string]int{"1d": 1, "1w": 7, "1mo": 31, "1y": 366}
 
 // ParsePeriod parses 1d, 1w, 1mo or 1y.
 func ParsePeriod(text string, zone Zone, offset WindowOffset) (Period, error) {
@@ -32,7 +32,7 @@ func ParsePeriod(text string, zone Zone, offset WindowOffset) (Period, error) {
 // Longest returns the length of the longest period. Every zone but UTC gets an hour for clocks that are set back, so
 // that the result does not change with the zone's laws.
 func (p Period) Longest() time.Duration {
-	longest := periodDaysMax[p.text] * 24 * time.Hour
+	longest := time.Duration(periodDaysMax[p.text]) * 24 * time.Hour
 	if len(p.zone.shifts) > 0 {
 		longest += time.Hour
 	}

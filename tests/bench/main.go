@@ -127,11 +127,15 @@ func main() {
 		o.orders, err = parseSizes(text)
 		return err
 	})
-	flag.Func("parts", "what the shapes shop, shares, ended-hosts and archived-counters measure besides later queries: "+
-		"none, or some of first,sql,console,arriving (default all)", func(text string) (err error) {
-		o.parts, err = parseParts(text)
-		return err
-	})
+	flag.Func(
+		"parts",
+		"what the shapes shop, shares, ended-hosts and archived-counters measure besides later queries: "+
+			"none, or some of first,sql,console,arriving (default all)",
+		func(text string) (err error) {
+			o.parts, err = parseParts(text)
+			return err
+		},
+	)
 	flag.IntVar(&o.scrapes, "scrapes", 12,
 		"scrapes of known series in the shapes series and restart; more where that is under a million samples")
 	flag.IntVar(&o.ended, "ended", 1_000_000, "ended series of the shape churn")

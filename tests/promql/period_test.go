@@ -36,8 +36,12 @@ type billingCycle struct {
 func drawCycle(t *testing.T, r *rand.Rand) billingCycle {
 	t.Helper()
 	changes := [][2]string{
-		{"Europe/Rome", "2001-10-28"}, {"Europe/Rome", "2001-03-25"}, {"America/New_York", "2001-04-01"},
-		{"Australia/Lord_Howe", "2001-03-25"}, {"Asia/Kolkata", "2004-02-29"}, {"UTC", "2001-12-31"},
+		{"Europe/Rome", "2001-10-28"},
+		{"Europe/Rome", "2001-03-25"},
+		{"America/New_York", "2001-04-01"},
+		{"Australia/Lord_Howe", "2001-03-25"},
+		{"Asia/Kolkata", "2004-02-29"},
+		{"UTC", "2001-12-31"},
 	}
 	change := changes[r.IntN(len(changes))]
 	zone, errZone := time.LoadLocation(change[0])
@@ -46,8 +50,11 @@ func drawCycle(t *testing.T, r *rand.Rand) billingCycle {
 		t.Fatal(errZone, errDate)
 	}
 	c := []billingCycle{
-		{period: "1d", width: "2d"}, {period: "1w", width: "8d"}, {period: "1y", width: "367d"},
-		{period: "1mo", width: "32d"}, {period: "1mo", width: "32d", offsetDays: 14},
+		{period: "1d", width: "2d"},
+		{period: "1w", width: "8d"},
+		{period: "1y", width: "367d"},
+		{period: "1mo", width: "32d"},
+		{period: "1mo", width: "32d", offsetDays: 14},
 	}[r.IntN(5)]
 	c.zone = zone
 	_, c.end = c.bounds(date.Add(12 * time.Hour))

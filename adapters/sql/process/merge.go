@@ -70,7 +70,8 @@ func (m *shortSeries) each(use func(*wire.Series) error) error {
 		for i, s := range g.samples {
 			times[i], values[i] = s.at, s.value
 		}
-		if err := use(&wire.Series{Tags: g.tags, Columns: []rawdata.Column{rawdata.NewColumn(times, values)}}); err != nil {
+		merged := wire.Series{Tags: g.tags, Columns: []rawdata.Column{rawdata.NewColumn(times, values)}}
+		if err := use(&merged); err != nil {
 			return err
 		}
 	}

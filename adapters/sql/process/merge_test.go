@@ -65,13 +65,14 @@ func TestMergedSeriesKeepTheirRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "product,n,s,customers\n"
+	var want strings.Builder
+	want.WriteString("product,n,s,customers\n")
 	for i, product := range []string{"", "p1", "p2"} {
-		want += fmt.Sprintf("%s,%d,%d,%d\n", product, rows[i], products[i], count)
+		fmt.Fprintf(&want, "%s,%d,%d,%d\n", product, rows[i], products[i], count)
 	}
 	var got bytes.Buffer
 	err = newEngine(t).RunStatement(t.Context(), parsed, source, &got)
-	if err != nil || got.String() != want {
-		t.Errorf("%s%v, want\n%s", got.String(), err, want)
+	if err != nil || got.String() != want.String() {
+		t.Errorf("%s%v, want\n%s", got.String(), err, want.String())
 	}
 }

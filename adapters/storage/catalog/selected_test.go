@@ -109,7 +109,10 @@ func TestWithoutEqualsFiltering(t *testing.T) {
 	})
 	property.Check(t, func(r *rapid.T) {
 		all, some := anyIDs.Draw(r, "all"), anyIDs.Draw(r, "some")
-		want := slices.DeleteFunc(slices.Clone(all), func(id catalog.SeriesID) bool { return slices.Contains(some, id) })
+		want := slices.DeleteFunc(
+			slices.Clone(all),
+			func(id catalog.SeriesID) bool { return slices.Contains(some, id) },
+		)
 		if got := catalog.Without(all, some); !slices.Equal(got, want) {
 			r.Fatalf("Without(%v, %v)=%v, want %v", all, some, got, want)
 		}
