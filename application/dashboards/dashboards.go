@@ -2,7 +2,6 @@
 package dashboards
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -177,7 +176,10 @@ func (s *Service) readBeside(ctx context.Context, change inbound.Dashboard) (inb
 }
 
 func (s *Service) put(ctx context.Context, d inbound.Dashboard) (inbound.Dashboard, error) {
-	if err := cmp.Or(checkSharing(d), checkLevel(d, s.cluster.FormatLevel())); err != nil {
+	if err := checkSharing(d); err != nil {
+		return inbound.Dashboard{}, err
+	}
+	if err := s.checkCurrentLevel(ctx, d); err != nil {
 		return inbound.Dashboard{}, err
 	}
 	d.Imported = d.Imported || usesImportedFields(d)

@@ -1,6 +1,7 @@
 package dashboards
 
 import (
+	"context"
 	"net/url"
 	"regexp"
 	"slices"
@@ -24,6 +25,17 @@ var (
 
 // periodArgument finds the period of PromQL's aggregate(), also in a text with variables, which no parser reads.
 var periodArgument = regexp.MustCompile("(?s)\\baggregate\\s*\\(.*,\\s*[\"'`]+period=")
+
+// checkCurrentLevel is checkLevel for the cluster's level, which another node may have raised a moment ago.
+func (s *Service) checkCurrentLevel(ctx context.Context, d inbound.Dashboard) error {
+	if checkLevel(d, s.cluster.FormatLevel()) == nil {
+		return nil
+	}
+	if err := s.documents.Fence(ctx); err != nil {
+		return err
+	}
+	return checkLevel(d, s.cluster.FormatLevel())
+}
 
 // checkLevel rejects a dashboard that the console of an earlier release would misread, while that release may still
 // run in the cluster.

@@ -1,6 +1,7 @@
 package dashboards_test
 
 import (
+	"context"
 	"net/url"
 	"strings"
 	"testing"
@@ -25,6 +26,7 @@ func TestNewSpellingsNeedTheirLevel(t *testing.T) {
 	set := func(d inbound.Dashboard, level cluster.FormatLevel) error {
 		documents := outboundmock.NewMockDocuments(gomock.NewController(t))
 		documents.EXPECT().Put(gomock.Any(), gomock.Any()).AnyTimes()
+		documents.EXPECT().Fence(gomock.Any()).AnyTimes()
 		d.Name = "team"
 		d.SharedWith = []string{}
 		d.Variables = append(d.Variables, inbound.Variable{Name: "c", Label: "c"})
@@ -67,4 +69,23 @@ func TestNewSpellingsNeedTheirLevel(t *testing.T) {
 	f(panel(in("sql", `FROM promql('aggregate(calls[2d], ''sum'', ''period=1d'')', $to)`)), "calendar period")
 	f(inbound.Dashboard{Markers: new(`deploy{c="${c:optional}"}`)}, "markers")
 	f(inbound.Dashboard{Variables: []inbound.Variable{{Name: "d", Label: "d", Match: `{c="${c:optional}"}`}}}, "$d")
+}
+
+func TestSetDashboardSeesALevelThatWasJustRaised(t *testing.T) {
+	documents := outboundmock.NewMockDocuments(gomock.NewController(t))
+	known := lowestLevel
+	gomock.InOrder(
+		documents.EXPECT().Fence(gomock.Any()).DoAndReturn(func(context.Context) error {
+			known = atLevel(cluster.PeriodsLevel)
+			return nil
+		}),
+		documents.EXPECT().Put(gomock.Any(), gomock.Any()),
+	)
+	d := inbound.Dashboard{
+		Name: "team", Charts: []inbound.Chart{{Queries: "metric=calls&agg=sum&period=1mo"}},
+		Variables: []inbound.Variable{}, Markers: new(""), SharedWith: []string{},
+	}
+	if _, err := dashboards.New(documents, &budget{limit: 1 << 20}, &known).SetDashboard(t.Context(), d); err != nil {
+		t.Errorf("SetDashboard = %v after another node has raised the level", err)
+	}
 }

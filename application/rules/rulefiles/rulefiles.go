@@ -72,8 +72,8 @@ func (s *Service) SetFile(
 	if content, err = s.parser.Unwrap(rule.FileOfAPI(name), content); err != nil {
 		return f, false, invalidRules(err)
 	}
-	if err := s.parser.Check(rule.FileOfAPI(name), content); err != nil {
-		return f, false, invalidRules(err)
+	if err := s.check(ctx, name, content); err != nil {
+		return f, false, err
 	}
 	groups, err := s.parser.Parse(rule.FileOfAPI(name), content)
 	if err != nil {
@@ -92,6 +92,19 @@ func (s *Service) SetFile(
 		return f, false, err
 	}
 	return inbound.RuleFile{Name: name, Text: content, Groups: groups}, added, nil
+}
+
+// check returns an error for a file that may not be stored. Before it rejects a file for the format level, it catches
+// up with the cluster, since another node may have raised the level a moment ago.
+func (s *Service) check(ctx context.Context, name string, content []byte) error {
+	err := s.parser.Check(rule.FileOfAPI(name), content)
+	if fault.KindOf(err) != fault.Conflict {
+		return invalidRules(err)
+	}
+	if err := s.documents.Fence(ctx); err != nil {
+		return err
+	}
+	return invalidRules(s.parser.Check(rule.FileOfAPI(name), content))
 }
 
 // RemoveFile removes a file.

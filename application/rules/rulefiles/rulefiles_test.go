@@ -89,6 +89,25 @@ func TestSetFileStoresNoInvalidFile(t *testing.T) {
 	}
 }
 
+func TestSetFileSeesALevelThatWasJustRaised(t *testing.T) {
+	belowLevel := fault.New(fault.Conflict, "upgrade_needed", "a rule needs a higher level")
+	for _, afterFence := range []error{nil, belowLevel} {
+		r := newRig(t)
+		gomock.InOrder(
+			r.parser.Check("api/a", gomock.Any()).Return(belowLevel),
+			r.documents.Fence(gomock.Any()),
+			r.parser.Check("api/a", gomock.Any()).Return(afterFence),
+		)
+		if afterFence == nil {
+			r.documents.Get(kind, "a")
+			r.documents.Put(gomock.Any(), gomock.Any())
+		}
+		if _, _, err := r.SetFile(t.Context(), "a", []byte("g")); !errors.Is(err, afterFence) {
+			t.Errorf("SetFile = %v, want %v", err, afterFence)
+		}
+	}
+}
+
 func TestEachMistakeQuotesAnExcerpt(t *testing.T) {
 	r := newRig(t)
 	huge := errors.New("not a duration: " + strings.Repeat("x", 200_000))
