@@ -4,7 +4,11 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"reflect"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb"
@@ -261,5 +265,48 @@ func TestShortSeriesBesideLongOnesUseNoRollups(t *testing.T) {
 	p.checkRequest(ordersRequest(t, aggregate.QuerySpec{}, "count,sum"))
 	if statements.Load() == 0 {
 		t.Error("no rollups were read without the recent chunks")
+	}
+}
+
+// TestShortSpilledChunksGetSummaries empties the spilled files, after which a query that reads them needs statements.
+func TestShortSpilledChunksGetSummaries(t *testing.T) {
+	t.Parallel()
+	for queriesBefore, wantStatements := range map[int]bool{1: true, 2: false} {
+		var statements atomic.Int64
+		p := newPairOf(t, duckdb.Options{CacheBytesMax: 4 << 20}.WithFault(func(statement string) string {
+			if strings.HasPrefix(statement, "SELECT") && strings.Contains(statement, ".packs") {
+				statements.Add(1)
+			}
+			return ""
+		}))
+		const flushes, ordersPerFlush = 16, 2000
+		for flush := range flushes {
+			var c outbound.Columns
+			for i := range ordersPerFlush {
+				order := flush*ordersPerFlush + i
+				c.Keys = append(c.Keys, fmt.Sprintf(`m0{order="%d",product="p%d"}`, order, order%3))
+				c.Series = append(c.Series, uint32(i))
+				c.Timestamps = append(c.Timestamps, int64(order)*(hour/30))
+				c.Values = append(c.Values, float64(order%7))
+			}
+			p.append(c)
+			p.flush()
+		}
+		files, err := filepath.Glob(filepath.Join(spillFolder(p.directory), "0-*"))
+		if len(files) == 0 || err != nil {
+			t.Fatalf("no chunks are in files: %v", err)
+		}
+		request := ordersRequest(t, aggregate.QuerySpec{GroupBy: []string{"product"}}, "count,sum")
+		for range queriesBefore {
+			p.checkRequest(request)
+		}
+		for _, path := range files {
+			must(t, os.Truncate(path, 0))
+		}
+		statements.Store(0)
+		p.checkRequest(request)
+		if got := statements.Load(); (got > 0) != wantStatements {
+			t.Errorf("%d statements after %d queries, want some: %t", got, queriesBefore, wantStatements)
+		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// scansBeforeSummaries is how often the chunks of a metric in a segment must be needed until they are summarized,
-	// which costs about as much as one scan.
+	// scansBeforeSummaries is how often the chunks of a metric in a segment or file must be needed until they are
+	// summarized, which costs about as much as one scan.
 	scansBeforeSummaries = 2
 	// A read of less than 1/selectedDivisor of the series finds its chunks faster than it skips the other summaries.
 	selectedDivisor = 32
@@ -33,20 +33,32 @@ type Scan struct {
 	BytesMax int64
 }
 
-// Summarized is a segment with the summaries of a metric.
+// Summarized is a segment or a spilled file with the summaries of a metric.
 type Summarized struct {
 	*Summaries
-	segment *segment
+	Span    metric.Interval // a hull of the times of all samples
+	segment *segment        // nil for a file, whose summaries are all plain samples
 }
-
-// Span returns a hull of the times of all samples.
-func (s Summarized) Span() metric.Interval { return s.segment.times }
 
 // Data returns the chunk of a summary. Nothing writes to the bytes up to its capacity.
 func (s Summarized) Data(of *Summary) []byte { return shardfile.WithoutOrder(s.segment.chunk(of.head)) }
 
-// summaryBlock has the summaries of one metric in a shard, by segment.id. Segments are immutable, so summaries are
-// valid as long as a query finds their segment. The block refers to no segment, which it would keep in memory.
+// summarizable has the chunks of one metric in a segment or a spilled file.
+type summarizable interface {
+	Number() uint64
+	CountNeeded(of catalog.MetricID, chunks, threshold int) (isReached bool)
+
+	// suits reports whether a scan may use the summaries, and gains by them.
+	suits(scan *Scan) bool
+	chunkCount() int
+	// estimateNeeded estimates the chunks of a scan that their summaries would replace.
+	estimateNeeded(scan *Scan) int
+	summariesSize(ctx context.Context) (summariesSize, error)
+	summarize(ctx context.Context, size summariesSize) (*Summaries, error)
+}
+
+// summaryBlock has the summaries of one metric in a shard, by the number of their segment or file. Those are immutable,
+// so summaries are valid as long as a query finds them. The block refers to no segment, which it would keep in memory.
 type summaryBlock map[uint64]*Summaries
 
 func (b summaryBlock) Version() Version { return Version{} }
@@ -58,22 +70,11 @@ func (b summaryBlock) Bytes() (bytes int64) {
 	return bytes
 }
 
-// Summarize divides the chunks of a scan. It returns the segments whose summaries it has or computes, and r without
-// those. The latter serves only this scan.
+// Summarize divides the chunks of a scan. It returns the segments and files whose summaries it has or computes, and r
+// without those. The latter serves only this scan. Summarize may return spill.ErrLost.
 func (c *Cache) Summarize(ctx context.Context, r *Recent, scan Scan) (found []Summarized, rest *Recent, _ error) {
-	key := Key{Owner: scan.Owner, Metric: scan.Metric, kind: summaries}
-	cached := c.summariesOf(key)
-	kept := make(summaryBlock, len(cached))
-	for _, s := range r.segments {
-		if known := cached[s.id]; known != nil {
-			kept[s.id] = known
-		}
-	}
-	if len(kept) < len(cached) {
-		c.putSummaries(key, kept)
-	}
-	room := min(scan.BytesMax, c.bytesMax/limitDivisor) - kept.Bytes()
-	rest = &Recent{Version: r.Version, From: r.From, files: r.files}
+	summarizer := c.newSummarizer(r, &scan)
+	rest = &Recent{Version: r.Version, From: r.From}
 	for _, s := range r.segments {
 		if !slices.ContainsFunc(scan.Spans, s.times.Overlaps) {
 			continue
@@ -82,34 +83,96 @@ func (c *Cache) Summarize(ctx context.Context, r *Recent, scan Scan) (found []Su
 		if part.first == part.end {
 			continue
 		}
-		suits := s.generation <= scan.Generation && selectedDivisor*len(scan.Series) >= part.end-part.first
-		if suits && kept[s.id] == nil && room > 0 && part.isDueAfter(&scan) {
-			computed, err := c.compute(ctx, part, room)
-			if err != nil {
-				return nil, nil, err
-			}
-			if computed != nil {
-				kept[s.id] = computed
-				c.putSummaries(key, kept)
-				room -= computed.bytes()
-			}
-		}
-		if known := kept[s.id]; suits && known != nil {
-			found = append(found, Summarized{Summaries: known, segment: s})
-		} else {
+		switch summaries, err := summarizer.summariesOf(ctx, part); {
+		case err != nil:
+			return nil, nil, err
+		case summaries == nil:
 			rest.segments = append(rest.segments, s)
+		default:
+			found = append(found, Summarized{Summaries: summaries, Span: s.times, segment: s})
+		}
+	}
+	for _, f := range r.files {
+		if !slices.ContainsFunc(scan.Spans, f.Times().Overlaps) {
+			continue
+		}
+		part := spilledPartOf(f, scan.Metric)
+		if part.chunks == 0 {
+			continue
+		}
+		switch summaries, err := summarizer.summariesOf(ctx, part); {
+		case err != nil:
+			return nil, nil, err
+		case summaries == nil:
+			rest.files = append(rest.files, f)
+		default:
+			found = append(found, Summarized{Summaries: summaries, Span: f.Times()})
 		}
 	}
 	return found, rest, nil
 }
 
-// compute returns the summaries of a part, or nil if there is no room.
-func (c *Cache) compute(ctx context.Context, part metricPart, room int64) (*Summaries, error) {
-	size, err := part.summariesSize(ctx)
-	if err != nil || size.bytes() > room {
+// summarizer finds or computes the summaries for one scan.
+type summarizer struct {
+	cache *Cache
+	scan  *Scan
+	key   Key
+	kept  summaryBlock
+	room  int64 // for further summaries
+}
+
+// newSummarizer drops the summaries of the segments and files that r no longer has.
+func (c *Cache) newSummarizer(r *Recent, scan *Scan) *summarizer {
+	key := Key{Owner: scan.Owner, Metric: scan.Metric, kind: summaries}
+	cached := c.summariesOf(key)
+	kept := make(summaryBlock, len(cached))
+	keep := func(number uint64) {
+		if known := cached[number]; known != nil {
+			kept[number] = known
+		}
+	}
+	for _, s := range r.segments {
+		keep(s.Number())
+	}
+	for _, f := range r.files {
+		keep(f.Number())
+	}
+	if len(kept) < len(cached) {
+		c.putSummaries(key, kept)
+	}
+	room := min(scan.BytesMax, c.bytesMax/limitDivisor) - kept.Bytes()
+	return &summarizer{cache: c, scan: scan, key: key, kept: kept, room: room}
+}
+
+// summariesOf returns the summaries of a part, or nil if the scan has to read the part's chunks.
+func (s *summarizer) summariesOf(ctx context.Context, part summarizable) (*Summaries, error) {
+	if !part.suits(s.scan) {
+		return nil, nil
+	}
+	if known := s.kept[part.Number()]; known != nil || s.room <= 0 {
+		return known, nil
+	}
+	// The count starts over, so concurrent scans do not summarize too, and evicted summaries have to be earned again.
+	if !part.CountNeeded(s.scan.Metric, part.estimateNeeded(s.scan), scansBeforeSummaries*part.chunkCount()) {
+		return nil, nil
+	}
+	computed, err := s.compute(ctx, part)
+	if computed == nil || err != nil {
 		return nil, err
 	}
-	release, ok := c.Reserve(size.bytes())
+	s.kept[part.Number()] = computed
+	s.cache.putSummaries(s.key, s.kept)
+	s.room -= computed.bytes()
+	return computed, nil
+}
+
+// compute returns the summaries of a part, or nil if there is no room.
+func (s *summarizer) compute(ctx context.Context, part summarizable) (*Summaries, error) {
+	size, err := part.summariesSize(ctx)
+	if err != nil || size.bytes() > s.room {
+		return nil, err
+	}
+	release, ok := s.cache.Reserve(size.bytes())
 	if !ok {
 		return nil, nil
 	}
@@ -141,29 +204,11 @@ func (c *Cache) putSummaries(key Key, b summaryBlock) {
 	}
 }
 
-// isDueAfter counts the chunks that a scan needs, and reports whether it is the one to summarize them. The count then
-// starts over, so concurrent scans do not summarize too, and summaries that were evicted have to be earned again.
-func (p metricPart) isDueAfter(scan *Scan) bool {
-	chunks := p.countNeeded(scan)
-	if chunks == 0 {
-		return false
-	}
-	p.scanned.Lock()
-	defer p.scanned.Unlock()
-	chunks += p.scanned.chunks[scan.Metric]
-	if chunks >= scansBeforeSummaries*p.chunkCount() {
-		delete(p.scanned.chunks, scan.Metric)
-		return true
-	}
-	if p.scanned.chunks == nil {
-		p.scanned.chunks = map[catalog.MetricID]int{}
-	}
-	p.scanned.chunks[scan.Metric] = chunks
-	return false
+func (p metricPart) suits(scan *Scan) bool {
+	return p.generation <= scan.Generation && selectedDivisor*len(scan.Series) >= p.end-p.first
 }
 
-// countNeeded estimates the chunks of a scan that their summaries would replace.
-func (p metricPart) countNeeded(scan *Scan) (chunks int) {
+func (p metricPart) estimateNeeded(scan *Scan) (chunks int) {
 	hull, ids := scan.Spans.Hull(), scan.Series
 	from, to, width := coarseTime(hull.From), coarseTime(hull.To), int64(coarseTime(scan.WindowMicros))
 	for i := p.first; i < p.end; i++ {

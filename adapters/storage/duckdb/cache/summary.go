@@ -14,7 +14,8 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/workload"
 )
 
-// Summaries describe the finite samples of one metric in one segment. They are immutable, and ascending by series.
+// Summaries describe the finite samples of one metric in one segment or spilled file. They are immutable, and
+// ascending by series.
 type Summaries struct {
 	// The samples of chunks with at most pointsMax, as columns.
 	Series []catalog.SeriesID
@@ -63,6 +64,13 @@ func (s summariesSize) bytes() int64 {
 	return blockBytes + int64(s.points)*pointBytes + int64(s.chunks)*summaryBytes
 }
 
+func newSummaries(size summariesSize) *Summaries {
+	return &Summaries{
+		Series: make([]catalog.SeriesID, 0, size.points), Times: make([]int64, 0, size.points),
+		Values: make([]float64, 0, size.points), Chunks: make([]Summary, 0, size.chunks),
+	}
+}
+
 // metricPart is the part of a segment that has the series of one metric.
 type metricPart struct {
 	*segment
@@ -109,10 +117,7 @@ func (p metricPart) summariesSize(ctx context.Context) (size summariesSize, err 
 }
 
 func (p metricPart) summarize(ctx context.Context, size summariesSize) (*Summaries, error) {
-	all := &Summaries{
-		Series: make([]catalog.SeriesID, 0, size.points), Times: make([]int64, 0, size.points),
-		Values: make([]float64, 0, size.points), Chunks: make([]Summary, 0, size.chunks),
-	}
+	all := newSummaries(size)
 	var samples chunk.Samples
 	return all, p.eachChunk(ctx, func(c *shardfile.Chunk, head uint32) error {
 		if c.Count <= pointsMax {

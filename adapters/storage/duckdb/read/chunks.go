@@ -123,9 +123,13 @@ func (p *selection) eachRecent(
 func (p *selection) eachRecentOf(
 	id catalog.SeriesID, span metric.Interval, f *foundChunk, use func(*foundChunk) error,
 ) error {
-	err := p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
+	return retryIfLost(p.recent.Each(shardfile.PlaceOf(p.metric, id), span, p.durable, &f.Chunk, func() error {
 		return f.emit(span, use)
-	})
+	}))
+}
+
+// retryIfLost turns the loss of a spilled file into the error after which the query is retried.
+func retryIfLost(err error) error {
 	if err != nil && errors.Is(err, spill.ErrLost) {
 		return ErrRewritten
 	}

@@ -32,7 +32,7 @@ func (r *collector) addSummaries(ctx context.Context, selections []selection) (r
 		}
 		segments, others, err := r.reader.cache.Summarize(ctx, p.recent, r.scanOf(&p, spans))
 		if err != nil {
-			return nil, err
+			return nil, retryIfLost(err)
 		}
 		if len(segments) > 0 {
 			summarized = append(summarized, summarizedSelection{selection: p, segments: segments})
@@ -147,7 +147,7 @@ func (s *summaryScanner) addSeries(ctx context.Context, p *summarizedSelection, 
 	for _, segment := range p.segments {
 		part := segment.Between(s.first, last)
 		for _, span := range p.spans {
-			if !span.Overlaps(segment.Span()) {
+			if !span.Overlaps(segment.Span) {
 				continue
 			}
 			if err := workload.YieldUntil(ctx, len(part.Series)+len(part.Chunks)); err != nil {

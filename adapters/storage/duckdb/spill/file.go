@@ -5,11 +5,14 @@ package spill
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"iter"
+	"math"
 	"os"
+	"slices"
 	"sort"
 	"sync/atomic"
 
@@ -32,7 +35,7 @@ const (
 	writeBytes      = 256 << 10
 	// The memory of the entries of an index.
 	blockEntryBytes  = 32
-	metricEntryBytes = 16
+	metricEntryBytes = 24
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -42,11 +45,12 @@ var ErrLost = errors.New("a file of cached chunks is lost")
 
 // index describes a file. Its fields are exported for encoding/gob.
 type index struct {
-	Name    string
-	Times   metric.Interval
-	First   shardfile.Place
-	Blocks  []blockEntry
-	Metrics []metricEntry
+	Name       string
+	Times      metric.Interval
+	Generation uint64 // the newest of its chunks
+	First      shardfile.Place
+	Blocks     []blockEntry
+	Metrics    []metricEntry
 }
 
 type blockEntry struct {
@@ -56,12 +60,15 @@ type blockEntry struct {
 }
 
 type metricEntry struct {
-	ID     catalog.MetricID
-	Oldest int64
+	ID      catalog.MetricID
+	Chunks  uint32
+	Samples int64
+	Oldest  int64
 }
 
 // File has chunks of one shard. It is immutable, and safe for concurrent use.
 type File struct {
+	Identity
 	index  index
 	file   *os.File
 	isLost atomic.Bool
@@ -110,6 +117,9 @@ func (x *index) add(p *shardfile.Chunk) {
 	}
 	last := &x.Metrics[len(x.Metrics)-1]
 	last.Oldest = min(last.Oldest, p.From)
+	last.Chunks++
+	last.Samples += int64(p.Count)
+	x.Generation = max(x.Generation, uint64(p.Gen))
 	x.Times = x.Times.Hull(p.Interval)
 }
 
@@ -130,6 +140,28 @@ func nextRecord(records []byte) (of shardfile.Place, chunk, rest []byte) {
 
 // Times returns the interval from the first to the last sample.
 func (f *File) Times() metric.Interval { return f.index.Times }
+
+// Generation returns the newest generation of the chunks.
+func (f *File) Generation() uint64 { return f.index.Generation }
+
+// SizeOf returns the numbers of chunks and of samples of a metric.
+func (f *File) SizeOf(id catalog.MetricID) (chunks int, samples int64) {
+	i, found := slices.BinarySearchFunc(f.index.Metrics, id, func(m metricEntry, id catalog.MetricID) int {
+		return cmp.Compare(m.ID, id)
+	})
+	if !found {
+		return 0, 0
+	}
+	return int(f.index.Metrics[i].Chunks), f.index.Metrics[i].Samples
+}
+
+// BlocksOf returns the range of the blocks that may have chunks of a range of series. end is exclusive.
+func (f *File) BlocksOf(first, last shardfile.Place) (begin, end int) {
+	blocks := f.index.Blocks
+	begin = sort.Search(len(blocks), func(i int) bool { return blocks[i].Last >= first })
+	end = sort.Search(len(blocks), func(i int) bool { return blocks[i].Last > last })
+	return begin, min(end+1, len(blocks))
+}
 
 // DiskBytes returns the size of the file.
 func (f *File) DiskBytes() int64 { return int64(f.begin(len(f.index.Blocks))) }
@@ -181,13 +213,18 @@ func (f *File) Each(
 
 // All calls use with every chunk.
 func (f *File) All(use func(*shardfile.Chunk)) error {
+	return f.EachBetween(f.index.First, math.MaxInt64, func(p *shardfile.Chunk) error {
+		use(p)
+		return nil
+	})
+}
+
+// EachBetween calls use with every chunk of a range of series.
+func (f *File) EachBetween(first, last shardfile.Place, use func(*shardfile.Chunk) error) error {
 	var p shardfile.Chunk
-	for i, entry := range f.index.Blocks {
-		err := f.eachInBlock(i, f.index.First, entry.Last, &p, func() error {
-			use(&p)
-			return nil
-		})
-		if err != nil {
+	begin, end := f.BlocksOf(first, last)
+	for i := begin; i < end; i++ {
+		if err := f.eachInBlock(i, first, last, &p, func() error { return use(&p) }); err != nil {
 			return err
 		}
 	}

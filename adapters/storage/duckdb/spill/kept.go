@@ -14,7 +14,7 @@ import (
 )
 
 // manifestName changes with the format of the manifest or of the files. Open removes the files of any other.
-const manifestName = "MANIFEST-1"
+const manifestName = "MANIFEST-2"
 
 // Kept is what a stop leaves for the next start: files with all chunks of a shard from a time on.
 type Kept struct {
