@@ -106,6 +106,20 @@ var splitsConversion = regexp.MustCompile(`AT TIME ZONE '[^']*'\)» AT TIME ZONE
 // groupsByTitle matches a title in GROUP BY that is the name of a column over HTTP, where case does not count.
 var groupsByTitle = regexp.MustCompile(`GROUP BY (ROLLUP \()?"(Time|Value|VALUE|Host|Store|Currency)"`)
 
+var (
+	localTimeBeforeParameter = regexp.MustCompile(`AT TIME ZONE '\w+/\w+'[^«»]*» < \$\d`)
+	endsWithOffset           = regexp.MustCompile(`:\d\d(Z|[+-][\d:]+)$`)
+)
+
+// isDocumentedRejection reports whether the node has rejected the comparison of a local time with a parameter that has
+// an offset. PostgreSQL ignores that offset in silence.
+func isDocumentedRejection(c testCase, err error) bool {
+	if err == nil || !strings.Contains(err.Error(), "a local time is compared with a time that has an offset") {
+		return false
+	}
+	return localTimeBeforeParameter.MatchString(c.sql) && slices.ContainsFunc(c.parameters, endsWithOffset.Match)
+}
+
 func (j *judge) verdict(c testCase) (verdict, why string) {
 	forms := c.forms()
 	want, err := j.run(j.postgres, c, forms[0])
@@ -122,6 +136,9 @@ func (j *judge) verdict(c testCase) (verdict, why string) {
 	for i, form := range valid {
 		as := strings.Repeat("\nas "+form, min(i, 1))
 		got, err := j.run(j.port, c, form)
+		if isDocumentedRejection(c, err) {
+			return "rejected", ""
+		}
 		if err != nil {
 			return "rejected", err.Error() + as
 		}

@@ -33,15 +33,18 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 			}
 			p := newTwins(t, first+uint64(i), kibibytes<<10)
 			p.dense = dense
-			for range 400 {
+			forgetsRecent := i%3 == 2 // so that cached chunks serve the queries
+			lacksSummaries := func() bool { return !forgetsRecent && p.stores[0].SummaryReads() == 0 }
+			const stepsMin, stepsMax = 400, 4000 // Some histories take longer to repeat a query of stored chunks.
+			for step := 0; step < stepsMin || (step < stepsMax && lacksSummaries()); step++ {
 				p.step(t)
-				if i%3 == 2 { // so that cached chunks serve the queries
+				if forgetsRecent {
 					p.stores[0].ForgetRecent()
 				}
 			}
 			hits, misses, bytes := p.stores[0].CacheUse()
 			t.Logf("%d hits, %d misses, %d bytes", hits, misses, bytes)
-			if i%3 != 2 && p.stores[0].SummaryReads() == 0 {
+			if lacksSummaries() {
 				t.Error("no summaries of chunks were read")
 			}
 			if hits == 0 || bytes > kibibytes<<10 {
