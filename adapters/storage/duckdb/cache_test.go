@@ -35,8 +35,12 @@ func TestCachedResultsMatchUncached(t *testing.T) {
 			p.dense = dense
 			forgetsRecent := i%3 == 2 // so that cached chunks serve the queries
 			lacksSummaries := func() bool { return !forgetsRecent && p.stores[0].SummaryReads() == 0 }
+			hasUsedCache := func() bool {
+				hits, _, _ := p.stores[0].CacheUse()
+				return hits > 0 && !lacksSummaries()
+			}
 			const stepsMin, stepsMax = 400, 4000 // Some histories take longer to repeat a query of stored chunks.
-			for step := 0; step < stepsMin || (step < stepsMax && lacksSummaries()); step++ {
+			for step := 0; step < stepsMin || (step < stepsMax && !hasUsedCache()); step++ {
 				p.step(t)
 				if forgetsRecent {
 					p.stores[0].ForgetRecent()
