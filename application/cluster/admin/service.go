@@ -109,7 +109,11 @@ func (s *Service) currentEpoch(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return s.send(ctx, meta.Command{FormatLevel: state.FormatLevel()}, isRejection)
+	epoch, err := s.send(ctx, meta.Command{FormatLevel: state.FormatLevel()}, isRejection)
+	if err != nil && fault.From(err).Code() == "level_passed" { // Another node has just raised the level.
+		return epoch, nil
+	}
+	return epoch, err
 }
 
 // send has the leader propose a command, and returns the epoch of the state after it.
