@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/cdproto/accessibility"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
@@ -56,6 +57,10 @@ func Open(ctx context.Context) (*Page, error) {
 		p.Close()
 		return nil, fmt.Errorf("start Chromium (Debian's package chromium): %w", err)
 	}
+	if err := p.keepRequests(); err != nil {
+		p.Close()
+		return nil, err
+	}
 	messages := chromedp.Console(ctx)
 	p.reported.Go(func() {
 		for m, err := range messages {
@@ -70,6 +75,16 @@ func Open(ctx context.Context) (*Page, error) {
 		}
 	})
 	return p, nil
+}
+
+// keepRequests lets performance.getEntriesByType list all requests of a page. By default it stops at 250, and the
+// console's modules alone are about 200.
+func (p *Page) keepRequests() error {
+	return p.do("enlarge the list of requests", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		script := page.AddScriptToEvaluateOnNewDocumentParams{Source: "performance.setResourceTimingBufferSize(1e5)"}
+		_, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, script)
+		return err
+	}))
 }
 
 // Close ends the browser and waits for its end.
