@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -26,7 +27,7 @@ func wantValidKeys(t *testing.T, err error) {
 }
 
 // TestRemovedNodeOpensNothing uses the directory of a node that was removed: under its own name, an invented one and
-// that of a member.
+// that of a member. A link that the thief has opened before the removal is closed.
 func TestRemovedNodeOpensNothing(t *testing.T) {
 	t.Parallel()
 	f := form(t, 2)
@@ -36,7 +37,13 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 	must(t, removed.Launch(t.Context()))
 	add(t, f, removed)
 	stolen := copyRecords(t, removed)
-	wantValidKeys(t, enter(t, stolen, "w3", control))
+	removed.Kill() // The copy is rejected while the member itself has links.
+	var held *link.Conn
+	must(t, fleet.Await(t.Context(), waitMax, func(context.Context) (err error) {
+		held, err = connect(t, stolen, "w3", control, link.Proposals) // which may be idle for any time
+		return err
+	}))
+	t.Cleanup(func() { _ = held.Close() })
 	must(t, fleet.Await(t.Context(), 2*waitMax, func(ctx context.Context) error {
 		a, err := control.Client.Do(ctx, http.MethodDelete, "/cluster/nodes/w3", "")
 		if err != nil || a.Status != http.StatusNoContent {
@@ -50,6 +57,10 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 	}
 	expectLog(t, control, "closed the connections of a node that is not a member of the cluster any more",
 		`"peer":"w3"`)
+	must(t, held.SetReadDeadline(time.Now().Add(waitMax)))
+	if _, err := io.Copy(io.Discard, held); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the link that was opened before the removal is still open")
+	}
 }
 
 // TestOldCopyOpensNothingAfterAKeyChange uses a copy of the directory of a present member, made before the cluster's
@@ -101,8 +112,18 @@ func copyRecords(t *testing.T, n *fleet.Node) string {
 	return folder
 }
 
-// enter opens a link to target with a copied directory, under any name.
+// enter opens a link as connect does, and closes it.
 func enter(t *testing.T, folder, name string, target *fleet.Node) error {
+	t.Helper()
+	conn, err := connect(t, folder, name, target, link.RPC)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// connect opens a link to target with a copied directory, under any name.
+func connect(t *testing.T, folder, name string, target *fleet.Node, purpose link.Purpose) (*link.Conn, error) {
 	t.Helper()
 	d, err := datadir.Open(folder)
 	must(t, err)
@@ -129,11 +150,7 @@ func enter(t *testing.T, folder, name string, target *fleet.Node) error {
 	ring.Follow(func() *cluster.State { return state })
 	targetID, err := cluster.NewNodeID(target.Name)
 	must(t, err)
-	conn, err := (&link.Dialer{Keyring: ring}).Dial(t.Context(), target.Peers, targetID, link.RPC)
-	if err != nil {
-		return err
-	}
-	return conn.Close()
+	return (&link.Dialer{Keyring: ring}).Dial(t.Context(), target.Peers, targetID, purpose)
 }
 
 // wantRejection expects that the remote node rejected the link. A rejection by this end would be no protection.
