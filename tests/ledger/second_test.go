@@ -426,6 +426,18 @@ func TestRenamedShopCountsOnce(t *testing.T) {
 	}
 }
 
+// TestCorrectedShopCountsOnce repeats the README's import after one order has been assigned to the other shop.
+func TestCorrectedShopCountsOnce(t *testing.T) {
+	s := newShop(t)
+	const orders = "order,date,shop,%s\n1,2025-09-05,%s,10\n2,2025-09-18,Rome,20\n3,2025-09-30,Berlin,30\n"
+	flags := []string{"--id", "order", "--tag", "shop"}
+	for i, want := range [][2]int{{3, 6000}, {4, 7000}} {
+		metric := fmt.Sprint("sales", i)
+		s.imports(fmt.Sprintf(orders, metric, "Berlin"), cli.ExitOK, flags...)
+		s.followAll(s.imports(fmt.Sprintf(orders, metric, "Rome"), cli.ExitUsage, flags...)[i:i+1], 1, metric, want)
+	}
+}
+
 // TestOtherTimeColumnCountsOnce has an export whose last order lacks the time by which the others are stored.
 func TestOtherTimeColumnCountsOnce(t *testing.T) {
 	s := newShop(t)

@@ -116,8 +116,8 @@ func Command(
 		"replace stored samples if the input has another value for the same series and time; always on for line "+
 			"protocol")
 	flags.BoolVar(&o.move, "move", false,
-		"if an ID is stored with the same value but other tags or another time, delete the stored event; needs an "+
-			"admin token")
+		"if an ID is stored with the same value but other tags or another time, delete the stored event; name the "+
+			"columns that change in --changing-tag; needs an admin token")
 	flags.StringVar(&o.from, "from", "",
 		"start `time` of the period, such as -90d; earlier rows are skipped; default: the first row")
 	flags.StringVar(&o.to, "to", "",

@@ -85,6 +85,7 @@ func (c *idCheck) add(rows []row) {
 		c.formerValues[twin.origin] = v
 		note(&v.twins, twin.input.row, twin.stored)
 		v.hasNewRow = v.hasNewRow || twin.input.isNew()
+		v.differsInSeveral = v.differsInSeveral || twin.differsInSeveral
 	}
 	for _, inputs := range byScope(slots, c.identity.NamedTags) {
 		for i, s := range inputs[1:] {

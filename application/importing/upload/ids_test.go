@@ -140,6 +140,37 @@ func TestMoveNeedsEvidence(t *testing.T) {
 	f("a1/0/5/x a2/0/-5/x a3/0/5/x", "a2/0/-5/x a3/0/5/x", "", `m{a="1"}[]`)
 }
 
+// TestCorrectedNamedTag has the named columns p and s, as for product and shop, and the changing column c.
+func TestCorrectedNamedTag(t *testing.T) {
+	identity := inbound.ImportIdentity{NamedTags: []string{"p", "s"}}
+	identity.Sources.Named = identity.NamedTags
+	f := func(stored, file, want, wantMoving string) {
+		t.Helper()
+		for moves, want := range map[bool]string{false: want, true: wantMoving} {
+			identity.Moves = moves
+			if got := outcomeOf(t, stored, input{read: rowsOf(file), identity: identity}); got != want {
+				t.Errorf("%s over %s with %+v: %q, want %q", file, stored, identity, got, want)
+			}
+		}
+	}
+	// The second shop has an order with the ID, time and value of one of the first shop.
+	const first = "s1/0/5/x s1/0/6/y s1/0/7/z"
+	f(first, "s2/0/5/x s2/0/9/y", "", "")             // in an export of its own
+	f(first, first+" s2/0/5/x", "", "")               // in an export of both shops
+	f(first, "s2/0/5/x s1/0/8/v s1/0/9/w", "", "")    // among the new orders of both shops
+	f(first+" s2/0/5/x", "s2/0/5/x s2/0/8/v", "", "") // a second time
+	// Its own export repeats most orders of the first shop's product.
+	f("p1s1/0/5/x p2s1/0/6/y p1s2/0/7/v p1s2/0/8/w", "p2s2/0/5/x p1s2/0/7/v p1s2/0/8/w", "", "")
+	// The first shop's order has changed meanwhile, and another one is gone.
+	f("c1s1/0/5/x c2s1/0/6/y c2s1/0/7/z", "c2s1/0/5/x c2s1/0/6/y c2s2/0/5/x", "known ID[c]", `m{c="1",s="1"}[]`)
+
+	const corrected = "s2/0/5/x s1/0/6/y s1/0/7/z"
+	f(first, corrected, "known ID[s]", `m{s="1"}[]`)
+	f(first+" s2/0/5/x", corrected, "", `m{s="1"}[]`) // after an interruption
+	f(first+" s1/0/8/v", corrected, "other source[s]", "other source[s]")
+	f("p1s1/0/5/x p1s2/0/6/y", "p2s1/0/5/x p1s2/0/6/y", "known ID[p]", `m{p="1",s="1"}[]`)
+}
+
 func TestKnownIDsInAPipe(t *testing.T) {
 	rows := rowsOf("a1/0/5/y a1/0/5/z a1/0/5/w a2/0/5/x")
 	for i := range rows {

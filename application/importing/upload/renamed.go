@@ -9,16 +9,21 @@ import (
 )
 
 // renamedTwin is a stored event that the input has with another value of a named column, but with the same ID, second
-// and value. It may be another shop's order, or the shop may have been renamed.
+// and value. It may be another shop's order, or the shop may have been renamed, or corrected for this order.
 type renamedTwin struct {
 	stored row
 	input  eventSlot
 	origin origin
+	// differsInSeveral says that further named columns differ than that of origin.
+	differsInSeveral bool
 }
+
+// renamedSlotsMax bounds the slots of one ID. A more common ID is no evidence.
+const renamedSlotsMax = 2 * neighborsMax
 
 // renamedTwins returns those among the slots of one ID.
 func renamedTwins(slots []eventSlot, id inbound.ImportIdentity) (found []renamedTwin) {
-	if len(id.Sources.Named) == 0 || len(slots) > 2*neighborsMax { // So common an ID is no evidence.
+	if len(id.Sources.Named) == 0 || len(slots) > renamedSlotsMax {
 		return nil
 	}
 	fixed := slices.Concat(id.Sources.Constant, id.Sources.Declared)
@@ -32,8 +37,15 @@ func renamedTwins(slots []eventSlot, id inbound.ImportIdentity) (found []renamed
 				continue
 			}
 			differs := func(key string) bool { return isToldApart(input.row, s.row, []string{key}) }
-			if i := slices.IndexFunc(id.Sources.Named, differs); i >= 0 {
-				found = append(found, renamedTwin{s.row, input, originOf(s.row, id.Sources.Named[i], fixed)})
+			i := slices.IndexFunc(id.Sources.Named, differs)
+			if i < 0 {
+				continue
+			}
+			if from := originOf(s.row, id.Sources.Named[i], fixed); !hasInputFrom(slots, from, fixed) {
+				found = append(found, renamedTwin{
+					stored: s.row, input: input, origin: from,
+					differsInSeveral: slices.ContainsFunc(id.Sources.Named[i+1:], differs),
+				})
 				break
 			}
 		}
@@ -41,42 +53,50 @@ func renamedTwins(slots []eventSlot, id inbound.ImportIdentity) (found []renamed
 	return found
 }
 
-// formerValue has the stored events with one value of a named column.
-type formerValue struct {
-	twins     inbound.Matches
-	hasNewRow bool
-	events    int // in the time range of the input
+// hasInputFrom reports whether the input has the ID of these slots with the tag value of an origin.
+func hasInputFrom(slots []eventSlot, from origin, fixed []string) bool {
+	return slices.ContainsFunc(slots, func(s eventSlot) bool {
+		return s.inInput && originOf(s.row, from.tag.Key, fixed) == from
+	})
 }
 
-// checkRenames stops if the input has most events of a tag value with another one. With Moves it notes those values in
-// all.renamed instead, if the input has all their events.
+// formerValue has the stored events with one value of a named column.
+type formerValue struct {
+	twins            inbound.Matches
+	hasNewRow        bool
+	differsInSeveral bool // for one of the twins
+	events           int  // in the time range of the input
+	repeated         int  // those that the input has with this value
+}
+
+// inInput returns how many of the events the input has, with this value or another. Repeated events count only if no
+// other named column differs, since a second shop's export also repeats events of a product that both shops sell.
+func (v *formerValue) inInput() int {
+	if v.differsInSeveral {
+		return v.twins.Count
+	}
+	return v.twins.Count + v.repeated
+}
+
+// checkRenames stops if the input has most events of a tag value, and some of them with another value. With Moves it
+// notes those values in all.renamed instead, if the input has all their events.
 func (u *upload) checkRenames(ctx context.Context, all *events, values map[origin]*formerValue) error {
 	id := u.identity
 	if len(values) == 0 || (id.Adds && !id.Moves) {
 		return nil
 	}
-	fixed := slices.Concat(id.Sources.Constant, id.Sources.Declared)
-	for name, times := range all.metrics {
-		times = metric.Between(times.First()-second, times.Last()+second).Intersect(metric.AllTime)
-		if err := eachStored(ctx, u.target, name, times, func(stored row) {
-			for _, key := range id.Sources.Named {
-				if v := values[originOf(stored, key, fixed)]; v != nil && !stored.ID.IsZero() {
-					v.events++
-				}
-			}
-		}); err != nil {
-			return err
-		}
+	if err := u.countFormerEvents(ctx, all, values); err != nil {
+		return err
 	}
 	var renamed inbound.Matches
 	doubling := inbound.KnownID
 	for from, v := range values {
-		if 2*v.twins.Count <= v.events || (!v.hasNewRow && !id.Moves) {
+		if 2*v.inInput() <= v.events || (!v.hasNewRow && !id.Moves) {
 			continue
 		}
 		all.renamed[from] = true
 		join(&renamed, v.twins)
-		if v.twins.Count < v.events {
+		if v.inInput() < v.events {
 			doubling = inbound.OtherSource
 		}
 	}
@@ -88,4 +108,37 @@ func (u *upload) checkRenames(ctx context.Context, all *events, values map[origi
 	}
 	join(&u.reply.Moved, renamed)
 	return u.target.CheckRemoval(ctx, renamed.Other)
+}
+
+// countFormerEvents counts the stored events of each value, and those that the input repeats.
+func (u *upload) countFormerEvents(ctx context.Context, all *events, values map[origin]*formerValue) error {
+	sources := u.identity.Sources
+	fixed := slices.Concat(sources.Constant, sources.Declared)
+	for name, times := range all.metrics {
+		times = metric.Between(times.First()-second, times.Last()+second).Intersect(metric.AllTime)
+		if err := eachStored(ctx, u.target, name, times, func(stored row) {
+			for _, key := range sources.Named {
+				if v := values[originOf(stored, key, fixed)]; v != nil && !stored.ID.IsZero() {
+					v.events++
+				}
+			}
+		}); err != nil {
+			return err
+		}
+	}
+	return all.eachID(func(rows []row) error {
+		slots := slotsOf(rows)
+		if len(slots) > renamedSlotsMax {
+			return ctx.Err()
+		}
+		for _, s := range slots {
+			for _, key := range sources.Named {
+				from := originOf(s.row, key, fixed)
+				if v := values[from]; v != nil && s.isStored && hasInputFrom(slots, from, fixed) {
+					v.repeated++
+				}
+			}
+		}
+		return ctx.Err()
+	})
 }
