@@ -173,7 +173,7 @@ func nextFile(files *tar.Reader) (*tar.Header, error) {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, corrupt("it ends in the middle of a file")
 	case errors.Is(err, tar.ErrHeader):
-		return nil, corrupt("it is not a tar archive, or a part of it was changed")
+		return nil, corrupt("it is not a tar archive, or a part of it was changed; unpack it first if it is compressed")
 	case err != nil:
 		return nil, fmt.Errorf("read the backup: %w", err)
 	case h.Name == abortName:
