@@ -83,24 +83,3 @@ func awaitInactive(t *testing.T, f *fleet.Fleet, stopped *fleet.Node) {
 		}))
 	}
 }
-
-// awaitPreferredLeaders waits until a fleet with two workers has no leadership left to transfer: the control node leads
-// the meta group, and the workers lead the shards alternately.
-func awaitPreferredLeaders(t *testing.T, f *fleet.Fleet) {
-	t.Helper()
-	must(t, fleet.Await(t.Context(), healMax, func(ctx context.Context) error {
-		v, err := f.Node("c1").View(ctx)
-		if err != nil {
-			return err
-		}
-		if v.Meta.Leader != "c1" {
-			return fmt.Errorf("the meta group's leader is %q, want c1", v.Meta.Leader)
-		}
-		for _, s := range v.Shards {
-			if want := fmt.Sprintf("w%d", 1+s.Shard%2); s.Leader != want {
-				return fmt.Errorf("the leader of shard %d is %q, want %s", s.Shard, s.Leader, want)
-			}
-		}
-		return nil
-	}))
-}

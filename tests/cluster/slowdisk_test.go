@@ -89,7 +89,7 @@ func (m *monitored) failDisk(victim *fleet.Node, delay time.Duration, writers *f
 func (m *monitored) slowAllDisks(writers *fleet.Load) {
 	t := m.t
 	t.Helper()
-	awaitPreferredLeaders(t, m.Fleet)
+	must(t, fleet.Await(t.Context(), healMax, m.HasPreferredLeaders))
 	before := m.elections()
 	began := time.Now()
 	for _, delay := range []time.Duration{300 * time.Millisecond, 0} {

@@ -43,6 +43,10 @@ func checkStart(ctx context.Context, t *testing.T, s *stack) {
 	defer cancel()
 	s.up(ctx, t)
 	s.awaitWhole(ctx, t)
+	// Ten seconds after the start the leaders are balanced, which leaves a shard without a leader briefly.
+	if err := fleet.Await(ctx, wholeMax, s.fleet.HasPreferredLeaders); err != nil {
+		t.Fatal(err)
+	}
 	checkConfined(ctx, t, s)
 	writeDocumented(ctx, t, s)
 	checkDocumented(ctx, t, s)
@@ -222,11 +226,7 @@ func checkConfined(ctx context.Context, t *testing.T, s *stack) {
 			!strings.Contains(err.Error(), "Read-only file system") {
 			t.Errorf("%s can write into its image: %q, %v", n.Name, out, err)
 		}
-		var health string // Ten seconds after the start leaders are balanced, which leaves a shard without one briefly.
-		err := fleet.Await(ctx, failoverMax, func(ctx context.Context) (err error) {
-			health, err = s.run(ctx, "docker", "exec", id, "raftmetrics", "health")
-			return err
-		})
+		health, err := s.run(ctx, "docker", "exec", id, "raftmetrics", "health")
 		if err != nil || !strings.Contains(health, n.Name+" is operational") {
 			t.Errorf("%s: raftmetrics health does not say that it is operational: %v", n.Name, err)
 		}

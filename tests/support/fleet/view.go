@@ -67,6 +67,27 @@ func (v View) Whole(replicas int, lagMax uint64) error {
 	return errors.Join(errs...)
 }
 
+// HasPreferredLeaders returns nil when a fleet of a control node and two workers has no leadership left to transfer:
+// each node sees that the control node leads the meta group, and that the workers lead the shards alternately.
+func (f *Fleet) HasPreferredLeaders(ctx context.Context) error {
+	control, workers := f.Nodes[0], f.Nodes[1:]
+	for _, n := range f.Nodes {
+		v, err := n.View(ctx)
+		if err != nil {
+			return err
+		}
+		if v.Meta.Leader != control.Name {
+			return fmt.Errorf("%s: the meta group's leader is %q, want %s", n.Name, v.Meta.Leader, control.Name)
+		}
+		for _, s := range v.Shards {
+			if want := workers[s.Shard%2].Name; s.Leader != want {
+				return fmt.Errorf("%s: the leader of shard %d is %q, want %s", n.Name, s.Shard, s.Leader, want)
+			}
+		}
+	}
+	return nil
+}
+
 func show(n *uint64) string {
 	if n == nil {
 		return "unknown"
