@@ -56,7 +56,11 @@ func (b *binder) bind(original *tree.Node, values []statement.Parameter) error {
 			return err
 		}
 	}
-	return b.stmt.Replace(parsed)
+	if err := b.stmt.Replace(parsed); err != nil || b.postgres == nil {
+		return err
+	}
+	// A parameter whose type DuckDB cannot infer, as in value * $1, has hidden the rejections of other calls.
+	return b.postgres.SupplyMissing()
 }
 
 // typeFactors makes the untyped operands of multiplications numbers. DuckDB rejects a string literal there, which might

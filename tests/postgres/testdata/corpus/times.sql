@@ -44,3 +44,4 @@ SELECT date_trunc($1, time, $2), sum(value) FROM usage GROUP BY 1 ORDER BY 1; --
 SET TIME ZONE 'Europe/Rome'; SELECT date_trunc('day', time), sum(value) FROM usage GROUP BY date_trunc('day', time) ORDER BY date_trunc('day', time);
 SELECT count(*) FROM rates WHERE (date_trunc('hour', time::timestamp) AT TIME ZONE 'Asia/Kolkata') <= '2025-03-09 00:00:00-04';
 SELECT count(*) FROM usage WHERE time::timestamp AT TIME ZONE 'America/New_York' > '2025-03-09 00:00:00-04';
+SELECT time::date + (time::date - date '2025-10-26'), lpad(store, length(product), '.') FROM sales WHERE value * $1 > 3 ORDER BY time, 2; -- $ 2
