@@ -39,8 +39,8 @@ func TestRemovedNodeOpensNothing(t *testing.T) {
 	stolen := copyRecords(t, removed)
 	removed.Kill() // The copy is rejected while the member itself has links.
 	var held *link.Conn
-	must(t, fleet.Await(t.Context(), waitMax, func(context.Context) (err error) {
-		held, err = connect(t, stolen, "w3", control, link.Proposals) // which may be idle for any time
+	must(t, fleet.Await(t.Context(), waitMax, func(ctx context.Context) (err error) {
+		held, err = connect(ctx, t, stolen, "w3", control, link.Proposals) // which may be idle for any time
 		return err
 	}))
 	t.Cleanup(func() { _ = held.Close() })
@@ -115,7 +115,7 @@ func copyRecords(t *testing.T, n *fleet.Node) string {
 // enter opens a link as connect does, and closes it.
 func enter(t *testing.T, folder, name string, target *fleet.Node) error {
 	t.Helper()
-	conn, err := connect(t, folder, name, target, link.RPC)
+	conn, err := connect(t.Context(), t, folder, name, target, link.RPC)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,9 @@ func enter(t *testing.T, folder, name string, target *fleet.Node) error {
 }
 
 // connect opens a link to target with a copied directory, under any name.
-func connect(t *testing.T, folder, name string, target *fleet.Node, purpose link.Purpose) (*link.Conn, error) {
+func connect(
+	ctx context.Context, t *testing.T, folder, name string, target *fleet.Node, purpose link.Purpose,
+) (*link.Conn, error) {
 	t.Helper()
 	d, err := datadir.Open(folder)
 	must(t, err)
@@ -150,7 +152,7 @@ func connect(t *testing.T, folder, name string, target *fleet.Node, purpose link
 	ring.Follow(func() *cluster.State { return state })
 	targetID, err := cluster.NewNodeID(target.Name)
 	must(t, err)
-	return (&link.Dialer{Keyring: ring}).Dial(t.Context(), target.Peers, targetID, purpose)
+	return (&link.Dialer{Keyring: ring}).Dial(ctx, target.Peers, targetID, purpose)
 }
 
 // wantRejection expects that the remote node rejected the link. A rejection by this end would be no protection.

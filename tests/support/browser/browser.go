@@ -53,13 +53,9 @@ func Open(ctx context.Context) (*Page, error) {
 	ctx, stopTab := chromedp.NewContext(ctx)
 	p := &Page{ctx: ctx, stop: func() { stopTab(); stopBrowser() }}
 	// The browser ends with the context of the first action, so that has no deadline but StartTimeout.
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1440, 900)); err != nil {
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(1440, 900), chromedp.Func(keepRequests)); err != nil {
 		p.Close()
 		return nil, fmt.Errorf("start Chromium (Debian's package chromium): %w", err)
-	}
-	if err := p.keepRequests(); err != nil {
-		p.Close()
-		return nil, err
 	}
 	messages := chromedp.Console(ctx)
 	p.reported.Go(func() {
@@ -79,12 +75,10 @@ func Open(ctx context.Context) (*Page, error) {
 
 // keepRequests lets performance.getEntriesByType list all requests of a page. By default it stops at 250, and the
 // console's modules alone are about 200.
-func (p *Page) keepRequests() error {
-	return p.do("enlarge the list of requests", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		script := page.AddScriptToEvaluateOnNewDocumentParams{Source: "performance.setResourceTimingBufferSize(1e5)"}
-		_, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, script)
-		return err
-	}))
+func keepRequests(ctx context.Context, _ *chromedp.Target) error {
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: "performance.setResourceTimingBufferSize(1e5)"}
+	_, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, script)
+	return err
 }
 
 // Close ends the browser and waits for its end.
