@@ -14,7 +14,7 @@ type renamedTwin struct {
 	stored row
 	input  eventSlot
 	origin origin
-	// differsInSeveral says that further named columns differ than that of origin.
+	// differsInSeveral says that another named column differs too.
 	differsInSeveral bool
 }
 
