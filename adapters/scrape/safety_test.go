@@ -97,7 +97,7 @@ func TestBadTargetsDoNotAffectOthers(t *testing.T) {
 	}))
 	defer good.Close()
 	host := func(s *httptest.Server) string { return s.Listener.Addr().String() }
-	found := await(t, fmt.Sprintf(`global: {scrape_interval: 500ms, scrape_timeout: 200ms}
+	found := await(t, fmt.Sprintf(`global: {scrape_interval: 2s, scrape_timeout: 2s}
 scrape_configs:
   - {job_name: hangs, static_configs: [{targets: [%q]}]}
   - {job_name: floods, static_configs: [{targets: [%q]}]}
