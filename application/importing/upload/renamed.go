@@ -132,9 +132,12 @@ func (u *upload) countFormerEvents(ctx context.Context, all *events, values map[
 			return ctx.Err()
 		}
 		for _, s := range slots {
+			if s.isNew() {
+				continue
+			}
 			for _, key := range sources.Named {
 				from := originOf(s.row, key, fixed)
-				if v := values[from]; v != nil && s.isStored && hasInputFrom(slots, from, fixed) {
+				if v := values[from]; v != nil && hasInputFrom(slots, from, fixed) {
 					v.repeated++
 				}
 			}
