@@ -699,7 +699,12 @@ func TestMissingNames(t *testing.T) {
 		!strings.Contains(errs, "`raftmetrics promql` evaluates expressions") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, _, errs := f.run("query", "temperature"); code != 1 || !strings.Contains(errs, "no such metric") {
+	if code, _, errs := f.run("query", "temperature"); code != 1 ||
+		!strings.Contains(errs, "there is no metric \"temperature\"; `raftmetrics ls` lists the metrics") {
+		t.Errorf("exit code %d: %s", code, errs)
+	}
+	// A listed metric is not its own suggestion.
+	if code, _, errs := f.run("query", "mem"); code != 1 || !strings.Contains(errs, "no such metric") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
