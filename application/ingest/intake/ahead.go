@@ -42,10 +42,11 @@ func Ahead(most time.Duration, witness outbound.ClockWitness, own outbound.Clock
 				samples := r.show()
 				first := samples[0]
 				err := fault.Newf(fault.Unprocessable, "timestamp_in_future",
-					"%d of %d samples are more than %v ahead of the cluster's clock, which shows %s (sample %d of %s "+
+					"%d of %d samples are more than %s ahead of the cluster's clock, which shows %s (sample %d of %s "+
 						"at %s); check the sender's clock and the unit of its timestamps, "+
 						"or allow them with the option FUTURE_MAX",
-					len(r.Indexes), len(r.Observations), most, now, first.Index, first.Metric, first.Timestamp).
+					len(r.Indexes), len(r.Observations), describeLimit(most), now,
+					first.Index, first.Metric, first.Timestamp).
 					WithDetail("samples", samples)
 				if !witness.IsClockUnset() {
 					return err
@@ -71,10 +72,18 @@ func aheadOfOwnClock(most time.Duration, now metric.Timestamp) Rule {
 		Rejects: func(at metric.Timestamp, _ metric.Series) bool { return at > last && at != unknownArrival },
 		Why: func(r Rejected) error {
 			return fault.Newf(fault.Unavailable, "time_unknown",
-				"%d of %d samples are more than %v ahead of this node's clock, which shows %s, and the node has not "+
+				"%d of %d samples are more than %s ahead of this node's clock, which shows %s, and the node has not "+
 					"received the cluster time since its start; try again, and check both clocks",
-				len(r.Indexes), len(r.Observations), most, now).
+				len(r.Indexes), len(r.Observations), describeLimit(most), now).
 				WithDetail("samples", r.show()).WithRetryAfter(time.Second)
 		},
 	}
+}
+
+// describeLimit words the limit of Ahead for an error. Few readers would take 43830h0m0s for five years.
+func describeLimit(most time.Duration) string {
+	if most == AheadDefault {
+		return "five years"
+	}
+	return most.String()
 }

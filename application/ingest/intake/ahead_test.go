@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,6 +56,18 @@ func TestSamplesFarAheadAreRejected(t *testing.T) {
 		}
 		takes(ahead(0))
 	})
+}
+
+func TestDefaultLimitIsNamedInYears(t *testing.T) {
+	now := metric.Timestamp(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro())
+	in2036 := metric.Timestamp(time.Date(2036, 2, 7, 0, 0, 0, 0, time.UTC).UnixMicro())
+	rule := intake.Ahead(intake.AheadDefault, &node{}, clockAt{})(outbound.Times{Cluster: now})
+	write := []metric.Observation{observation(t, "cpu", &in2036)}
+	err := rule.Why(intake.Rejected{Observations: write, Indexes: []int{0}})
+	const want = "1 of 1 samples are more than five years ahead"
+	if message := fault.From(err).Message(); !strings.HasPrefix(message, want) {
+		t.Errorf("%q, want it to begin with %q", message, want)
+	}
 }
 
 // clockAt is the wall clock of a node.
