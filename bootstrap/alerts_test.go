@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/certs"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 	"github.com/raftmetrics/raftmetrics/tests/support/tool"
 )
 
@@ -127,6 +128,7 @@ func TestEachAlertFires(t *testing.T) {
 
 // TestOnlyLastingRejectionsFire gives RaftMetricsWritesRejected the count of one kind of response in each minute.
 func TestOnlyLastingRejectionsFire(t *testing.T) {
+	tier.Slow(t)
 	rules, err := filepath.Abs(alertsFile)
 	if err != nil {
 		t.Fatal(err)

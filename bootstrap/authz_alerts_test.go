@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/raftmetrics/raftmetrics/tests/support/fleet"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // suspicion has an alert for each team. No response may show its name to a token without the scope alerts.
@@ -87,6 +88,7 @@ var showsAlerts = regexp.MustCompile(`Suspected|ALERTS|alertname`).MatchString
 
 // TestAlertsNeedTheirScope compares two tokens with one selector, of which only the team's has the scope alerts.
 func TestAlertsNeedTheirScope(t *testing.T) {
+	tier.Slow(t)
 	tokens := write(t, `root admin token-of-root
 customer read,write{team="alpha"} token-of-customer
 team read,write,alerts{team="alpha"} token-of-team

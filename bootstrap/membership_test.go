@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/adapters/rpc/link"
 	"github.com/raftmetrics/raftmetrics/domain/cluster"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const (
@@ -116,6 +117,7 @@ func runLogged(t *testing.T, id string, role cluster.Role, environment ...string
 func (n *Node) message() string { return n.health.Health(context.Background()).Message }
 
 func TestRepeatedNodeIDIsLoggedOnBothNodes(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	first, _ := runLogged(t, "worker-1", cluster.Worker)
 	second, rejectedLog := runLogged(t, "worker-1", cluster.Worker)

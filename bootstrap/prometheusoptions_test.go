@@ -22,6 +22,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/application/monitoring"
 	"github.com/raftmetrics/raftmetrics/bootstrap/config"
 	"github.com/raftmetrics/raftmetrics/domain/target"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // effect is how an operator learns what became of an option.
@@ -276,6 +277,7 @@ func TestEveryPrometheusOption(t *testing.T) {
 // TestEveryMonitoringOption gives the node's own options values that are wrong or point at nothing. The tests of
 // ownership have them missing on one node.
 func TestEveryMonitoringOption(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	dead := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(dead.Close)

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/objectstore"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/s3test"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // useAll makes every kind of request but Abort, and returns the first error.
@@ -121,6 +122,7 @@ func TestStalls(t *testing.T) {
 
 // TestRepeatedStallsNeedProgress has each response stall halfway.
 func TestRepeatedStallsNeedProgress(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	f := func(size, stalls int, timeout time.Duration, want error) {
 		t.Helper()

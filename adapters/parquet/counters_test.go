@@ -20,10 +20,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/rangefunc"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestCountersEqualPrometheus compares stats and charts by days with Prometheus' engine over the visible samples.
 func TestCountersEqualPrometheus(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, seed := range testseed.Range(t, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -15,10 +15,12 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/merge"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // TestStepsEqualShards compares the aggregations of counters with those of a shard that has the visible samples.
 func TestStepsEqualShards(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, seed := range testseed.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

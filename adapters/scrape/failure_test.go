@@ -21,6 +21,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/scrape"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/tests/support/states"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // fixture is a scraper that runs until its test ends.
@@ -107,6 +108,7 @@ func (r *fixture) values(name string) []string {
 }
 
 func TestJobWithoutClientIsDownAndRetried(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	server := httptest.NewTLSServer(exporter(t, plain, "a 1\n"))
 	t.Cleanup(server.Close)

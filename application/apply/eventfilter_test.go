@@ -18,6 +18,7 @@ import (
 	rules "github.com/raftmetrics/raftmetrics/domain/write"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const minuteMicros = 60_000_000
@@ -174,6 +175,7 @@ func TestShuffledEventsAreStoredOnce(t *testing.T) {
 // TestShuffledEventsNeedNoReads backfills beside more events than a read may have. Each command reads a bounded part of
 // them, until new events need no read; the stored ones are still found.
 func TestShuffledEventsNeedNoReads(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	synctest.Test(t, testShuffledEventsNeedNoReads) // On a slow machine, the reads would exceed their deadline.
 }

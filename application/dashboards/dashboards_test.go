@@ -14,6 +14,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
 	"github.com/raftmetrics/raftmetrics/tests/mocks/outboundmock"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const kind = "dashboard"
@@ -130,6 +131,7 @@ func TestRemoveDashboard(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	tier.Slow(t)
 	s, documents := newService(t)
 	documents.Fence(gomock.Any())
 	documents.Get(kind, gomock.Any()).Return(stored, nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // fired returns the FiredAt of the only alert in the newest notification, or the zero time.
@@ -21,6 +22,7 @@ func fired(list []notified) time.Time {
 // TestAlertsDoNotWaitForEvaluations has alerts that start while nothing can be stored, or while no node evaluates
 // rules.
 func TestAlertsDoNotWaitForEvaluations(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	f := func(what string, block, restore func(s *site)) {
 		t.Helper()

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/domain/target"
 	"github.com/raftmetrics/raftmetrics/ports/inbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // takeTurns moves the group to the other node after each term, for a while.
@@ -37,6 +38,7 @@ func (s *site) endAlert() {
 }
 
 func TestTakeoversMuteNoGroupThatIsBehind(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	f := func(name string, interval, took, lag, term time.Duration, resolves bool) {
 		t.Helper()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	_ "github.com/duckdb/duckdb-go/v2"
+
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 var (
@@ -88,6 +90,7 @@ func boundaries(location *time.Location, from, to int) (times []int64) {
 
 // TestZonesEqualDuckDB compares each zone around its transitions, and at times between which DuckDB could have others.
 func TestZonesEqualDuckDB(t *testing.T) {
+	tier.Slow(t)
 	db, err := sql.Open("duckdb", "?threads=1")
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 var dialects = map[string]statement.Dialect{"DuckDB": statement.DuckDB, "PostgreSQL": statement.PostgreSQL}
@@ -92,6 +93,7 @@ func TestFractionsAreNotRoundedInSilence(t *testing.T) {
 
 // TestFractionsAgreeWithExactArithmetic puts a random string beside a random integer or decimal.
 func TestFractionsAgreeWithExactArithmetic(t *testing.T) {
+	tier.Slow(t)
 	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for range testseed.Cases(t, 150) {
 		scale, decimals := r.IntN(2)*r.IntN(5), r.IntN(8)

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/query/rawdata"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // everyTenMinutes returns a source with 20 days of samples from a date on.
@@ -45,6 +46,7 @@ func runInZone(t *testing.T, e *process.Engine, s source, zone, text string) str
 
 // TestLocalDays compares the result over partials with that of DuckDB over the samples.
 func TestLocalDays(t *testing.T) {
+	tier.Slow(t)
 	e := process.New(process.Options{
 		MemoryBytesMax: 128 << 20, Threads: 1, IdleBytesMax: process.IdleProcessBytesMax,
 		Failed: func(err error) { t.Log(err) }, SandboxIncomplete: func([]string) {},

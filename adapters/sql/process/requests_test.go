@@ -11,6 +11,7 @@ import (
 )
 
 func TestComputedArgumentsAreBounded(t *testing.T) {
+	tier.Slow(t)
 	f := func(text, want string) {
 		t.Helper()
 		var got string

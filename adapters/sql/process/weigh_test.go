@@ -9,9 +9,11 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/sql/process"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/query/statement"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 func TestComputedPatternsAreAdmitted(t *testing.T) {
+	tier.Slow(t)
 	const limit = 1 << 20
 	engine := process.New(process.Options{
 		MemoryBytesMax: 128 << 20, Threads: 2, Gate: admit.NewGate(admit.Limits{Lane: limit, Read: limit}),

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/adapters/storage/duckdb/shardfile"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
 	"github.com/raftmetrics/raftmetrics/tests/support/testseed"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 const years = 3 * 365 // days
@@ -128,6 +129,7 @@ func (w *workload) disturb(random *rand.Rand) {
 
 // TestThreeYears takes the planner through mixed retentions, deletions, late samples, churn and full disks.
 func TestThreeYears(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, seed := range testseed.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
