@@ -54,11 +54,15 @@ func TestAggregatesAgreeWithSignals(t *testing.T) {
 			w.compareLateSenders()
 			w.compare("memory")
 			w.seal()
-			w.compare("sealed files")
+			if !testing.Short() { // The next comparison reads sealed files too.
+				w.compare("sealed files")
+			}
 			w.archive(store.URL("truth"), signalsBegin.AddDate(0, 0, signalDays/2))
 			w.compare("archive and shards")
-			w.archive(store.URL("truth"), signalsBegin.AddDate(0, 0, signalDays+1))
-			w.compare("archive")
+			if !testing.Short() {
+				w.archive(store.URL("truth"), signalsBegin.AddDate(0, 0, signalDays+1))
+				w.compare("archive")
+			}
 		})
 	}
 }

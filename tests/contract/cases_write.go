@@ -8,6 +8,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/aggregate"
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/metric"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // ramp returns n samples of two series, values counting from first.
@@ -142,6 +143,7 @@ func testSeriesLimit(t env) {
 
 // testLarge writes more samples than fit into an adapter's chunks, vectors and row groups.
 func testLarge(t env) {
+	tier.Slow(t)
 	const flushes, perFlush, seriesCount = 3, 45_000, 300
 	s := start(t, Options{}, 1)
 	series := make([]metric.Series, seriesCount)

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmetrics/raftmetrics/domain/fault"
 	"github.com/raftmetrics/raftmetrics/domain/shard"
 	"github.com/raftmetrics/raftmetrics/ports/outbound"
+	"github.com/raftmetrics/raftmetrics/tests/support/tier"
 )
 
 // Shape of the load during snapshots.
@@ -25,6 +26,7 @@ const (
 // testSnapshotsDuringQueries installs successive snapshots on a store while it serves queries. The snapshots are taken
 // while the source is written to. Every result must come from a single snapshot.
 func testSnapshotsDuringQueries(t env) {
+	tier.Slow(t)
 	from, to := start(t, Options{}, 1), start(t, Options{}, 2)
 	q := from.query(aggregate.QuerySpec{Metric: nameOf(t, "m")})
 	var finished atomic.Bool
